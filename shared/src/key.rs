@@ -117,6 +117,12 @@ impl fmt::Display for Key {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 pub struct Value(pub Bytes);
 
+impl AsRef<[u8]> for Value {
+    fn as_ref(&self) -> &[u8] {
+        &self.0
+    }
+}
+
 impl Value {
     /// The bytes.
     pub fn as_bytes(&self) -> &[u8] {

@@ -30,6 +30,8 @@ pub(crate) enum Caller {
     Node(NodeId, OpId),
     /// Nobody: a get that is made for the sake of what it repairs.
     Nobody,
+    /// A round of convergent updates on this node, which collects the result itself.
+    Round,
 }
 
 /// Where work goes that no request waits for.
@@ -180,7 +182,7 @@ impl Context<'_> {
         match caller {
             Caller::Client(call) => self.reply(call, Reply::Client(response)),
             Caller::Node(node, op) => self.send(node, Body::Forwarded { op, response: Box::new(response) }),
-            Caller::Nobody => {}
+            Caller::Nobody | Caller::Round => {}
         }
     }
 

@@ -51,4 +51,12 @@ pub struct Flaws {
     pub resends_after_silence: bool,
     /// A proposer judges expiry by its own clock (rule P17).
     pub single_clock_expiry: bool,
+    /// A convergent update reads no other replica first (rule P18).
+    pub skips_read: bool,
+    /// An increment gives its actor's total a new stamp (rule P18).
+    pub restamps_totals: bool,
+    /// An addition to an emptied collection keeps the old TTL (rule P18).
+    pub keeps_emptied_ttl: bool,
+    /// An expired key is reset at the time of the next update instead of its deadline (rule P18).
+    pub resets_at_now: bool,
 }

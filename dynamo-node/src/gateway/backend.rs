@@ -202,7 +202,7 @@ impl Backend {
     async fn read(&self, get: Get, is_poll: bool) -> Result<Got, Failure> {
         let _reserved = self.memory.reserve_read().await.ok_or_else(|| self.busy())?;
         let mut request = self.new_request(Verb::Get(get));
-        request.options.is_poll = is_poll;
+        (request.options.is_poll, request.options.reads_collections) = (is_poll, true);
         let Answer::Got(got) = self.run(request).await? else { return Err(unexpected_response()) };
         self.memory.record_read(&got);
         Ok(got)

@@ -25,13 +25,15 @@ pub(super) fn split(
     responder: Responder,
     asks: &mut Vec<ClientAsk>,
 ) {
-    let Request { id, sent_ms, timeout_ms, verb: Verb::Batch(items), .. } = batch else { return };
+    let Request { id, sent_ms, timeout_ms, verb: Verb::Batch(items), options, .. } = batch else { return };
+    let mut read_options = Options::default();
+    read_options.reads_collections = options.reads_collections;
     let (mut replies, arrived) = (Vec::with_capacity(items.len()), Instant::now());
     for item in items {
         let (sender, reply) = oneshot::channel();
         replies.push(reply);
         let (id, options, verb) = match item {
-            BatchItem::Get(get) => (id, Options::default(), Verb::Get(get)),
+            BatchItem::Get(get) => (id, read_options, Verb::Get(get)),
             BatchItem::Put(id, stamping, put) => (id, stamping.into(), Verb::Put(put)),
             _ => continue,
         };

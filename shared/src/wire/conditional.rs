@@ -15,7 +15,7 @@ pub struct UpdateTrace {
     pub proposer: NodeId,
     /// The key's owners, in order. During a ring change these are the old and the new ones.
     pub owners: Vec<NodeId>,
-    /// The size of a majority.
+    /// The size of a majority, or W for a convergent update.
     pub needed: u8,
     /// What happened until the response, in order.
     pub events: Vec<RoundEvent>,
@@ -63,6 +63,8 @@ pub enum RoundPhase {
     Accept,
     /// The owners make the decided value visible.
     Commit,
+    /// A convergent update was applied by its coordinator, and is replicated like a put. It follows the read.
+    Replicate,
 }
 
 impl RoundPhase {
@@ -73,6 +75,7 @@ impl RoundPhase {
             Self::Prepare => "prepare",
             Self::Accept => "accept",
             Self::Commit => "commit",
+            Self::Replicate => "replicate",
         }
     }
 }

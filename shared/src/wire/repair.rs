@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use crate::id::{BucketId, NodeId};
 use crate::key::{Key, Value};
 use crate::token::PartitionId;
+use crate::wire::types::{Collection, DataType};
 
 /// What a node is to compare with the other owners, or to read back. Everything, unless something is given.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -153,6 +154,27 @@ pub struct Quarantined {
     pub values: Vec<QuarantinedValue>,
     /// How many bytes the record had.
     pub bytes: u64,
+}
+
+impl Quarantined {
+    /// The set or map that it held, and when that expires.
+    pub fn collection(&self) -> Option<(Collection, Option<u64>)> {
+        let [name @ QuarantinedValue { wall_ms: 0, .. }, encoded] = self.values.as_slice() else {
+            return None;
+        };
+        let collection = Collection::decode(encoded.value.as_ref()?)?;
+        (name.value == Some(collection.data_type().name().into())).then_some((collection, encoded.expires_ms))
+    }
+}
+
+impl QuarantinedValue {
+    /// A collection takes two values, its type and its encoding. Older tools refuse to restore two values to such a bucket.
+    pub fn of_collection(data_type: DataType, encoded: Self) -> Vec<Self> {
+        vec![
+            Self { value: Some(data_type.name().into()), wall_ms: 0, expires_ms: encoded.expires_ms },
+            encoded,
+        ]
+    }
 }
 
 /// One value of a record that was set aside.

@@ -13,6 +13,7 @@ use crate::id::RequestId;
 use crate::map::{ClusterMap, ConflictPolicy};
 use crate::wire::client::{Get, Got, Keys, KeysPage, Listed, Listing, Put, Written};
 use crate::wire::conditional::UpdateTrace;
+use crate::wire::inspect::Inspection;
 use crate::wire::protocol::{InfoSince, MessageSince};
 use crate::wire::scan::{DigestPage, RecordPage, RecordScan, Scan, ScanPage};
 use crate::wire::trace::{Trace, Traced};
@@ -56,6 +57,8 @@ pub struct Options {
     pub is_poll: bool,
     /// A [`Verb::Map`] is answered only after the node has checked with other members that its metadata is current.
     pub confirms_metadata: bool,
+    /// The sender can decode [sets and maps](super::types). Otherwise a get of one is refused, and a scan returns only its key.
+    pub reads_collections: bool,
 }
 
 impl From<Stamping> for Options {
@@ -130,10 +133,12 @@ pub enum Verb {
     Digests(#[serde(with = "MessageSince::<3>")] RecordScan),
     /// Runs up to [`BATCH_ITEMS_MAX`] gets and puts concurrently.
     Batch(#[serde(with = "MessageSince::<3>")] Vec<BatchItem>),
-    /// Reads and changes one key atomically (rule P17). Send it again only after a failure that changed nothing, never after silence.
+    /// Reads and changes one key atomically (rules P17, P18). Send it again only after a failure that changed nothing, never after silence.
     Update(#[serde(with = "MessageSince::<3>")] Update),
     /// Traces an update.
     TraceUpdate(#[serde(with = "MessageSince::<3>")] Update),
+    /// Asks every reachable member what it stores for a key. The quorum of the [`Get`] is ignored.
+    Inspect(#[serde(with = "MessageSince::<3>")] Get),
 }
 
 /// The answer to a [`Request`].
@@ -195,4 +200,6 @@ pub enum Answer {
     Updated(#[serde(with = "MessageSince::<3>")] Updated),
     /// To [`Verb::TraceUpdate`].
     UpdateTraced(#[serde(with = "MessageSince::<3>")] Box<UpdateTrace>),
+    /// To [`Verb::Inspect`].
+    Inspected(#[serde(with = "MessageSince::<3>")] Box<Inspection>),
 }

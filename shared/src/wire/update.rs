@@ -1,4 +1,8 @@
-//! Conditional writes: an atomic read-modify-write of one key, decided by a majority of its owners.
+//! Updates: a list of operations on one key. A majority of its owners decides a conditional update, and one node applies
+//! a convergent one.
+
+mod operation;
+mod output;
 
 use std::fmt;
 use std::str::FromStr;
@@ -9,7 +13,11 @@ use xxhash_rust::xxh3::xxh3_128;
 use crate::context::Context;
 use crate::id::BucketId;
 use crate::key::{Key, Value};
+use crate::level::Durability;
 use crate::wire::client::{Got, Sibling};
+use crate::wire::types::{Collection, DataType};
+pub use operation::{Expiry, Operation, SetCondition, TtlCondition};
+pub use output::{OperationError, Output};
 
 /// The most operations in one [`Update`].
 pub const OPERATIONS_MAX: usize = 128;
@@ -24,16 +32,42 @@ pub struct Update {
     pub key: Key,
     /// If one is false, no operation runs.
     pub preconditions: Vec<Precondition>,
-    /// Run in order. One that fails changes nothing, and the others still run.
+    /// Run in order. One that fails changes nothing, and the others still run, unless [`Self::is_all_or_nothing`].
     pub operations: Vec<Operation>,
     /// Requests [`Updated::contents`].
     pub returns_contents: bool,
+    /// If one operation fails, none of them writes. The results still tell what each would have done.
+    pub is_all_or_nothing: bool,
+    /// Allows it to run without a majority, with these quorums. See [`Self::may_converge`].
+    pub convergent: Option<Convergent>,
+}
+
+/// The quorums of a convergent update. Those that are not set are the bucket's.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Convergent {
+    /// The replicas to read first. Additions proceed with fewer, unless the update is strict.
+    pub r: Option<u8>,
+    /// The replicas that have to store the result.
+    pub w: Option<u8>,
+    /// Whether only owners count.
+    pub strict: Option<bool>,
+    /// What counts as stored.
+    pub durability: Option<Durability>,
 }
 
 impl Update {
     /// An update without preconditions.
     pub fn new(bucket: BucketId, key: Key, operations: Vec<Operation>) -> Self {
-        Self { bucket, key, preconditions: Vec::new(), operations, returns_contents: false }
+        Self {
+            bucket,
+            key,
+            preconditions: Vec::new(),
+            operations,
+            returns_contents: false,
+            is_all_or_nothing: false,
+            convergent: None,
+        }
     }
 
     /// Adds a precondition.
@@ -41,6 +75,20 @@ impl Update {
     pub fn only_if(mut self, precondition: Precondition) -> Self {
         self.preconditions.push(precondition);
         self
+    }
+
+    /// Allows it to run without a majority, with the bucket's quorums.
+    #[must_use]
+    pub fn or_convergent(self) -> Self {
+        Self { convergent: Some(Convergent::default()), ..self }
+    }
+
+    /// Whether it runs without consensus in a last-writer-wins bucket that is not linearizable. Elsewhere it never does.
+    pub fn may_converge(&self) -> bool {
+        self.convergent.is_some()
+            && self.preconditions.is_empty()
+            && self.may_write()
+            && self.operations.iter().all(Operation::is_convergent)
     }
 
     /// Whether any operation can change the key.
@@ -80,6 +128,11 @@ impl Version {
     /// The version of every missing, deleted or expired key.
     pub fn absent() -> Self {
         Self::of_dots([])
+    }
+
+    /// The version that a convergent update reports. No key ever has it.
+    pub fn unknown() -> Self {
+        Self::of_dots([[0, 0]])
     }
 
     /// Whether the key has no value.
@@ -143,178 +196,6 @@ impl From<Version> for Precondition {
     }
 }
 
-/// One step of an [`Update`]. Those that edit a value keep its TTL, and treat a missing key as empty or zero.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum Operation {
-    /// Returns the value.
-    Get,
-    /// Returns whether there is a value.
-    Exists,
-    /// Returns the length of the value.
-    Length,
-    /// Returns the bytes from the first to the last offset. Negative offsets count from the end.
-    GetRange(i64, i64),
-    /// Returns [`Output::Expires`].
-    GetExpiry,
-    /// Replaces all siblings. Returns true.
-    Put(Value, Expiry),
-    /// Deletes all siblings. Returns whether there was a value.
-    Delete,
-    /// Redis's SET. Unlike [`Self::Put`], it fails on siblings that differ. Returns whether it wrote.
-    Set {
-        /// The new value.
-        value: Value,
-        /// `None` keeps the TTL.
-        expiry: Option<Expiry>,
-        /// When to write.
-        condition: SetCondition,
-        /// Returns the previous value instead.
-        returns_old: bool,
-    },
-    /// Changes the TTL; a time in the past deletes. Returns whether it did.
-    Expire(Expiry, TtlCondition),
-    /// Returns the value and changes its TTL; a time in the past deletes.
-    GetAndExpire(Expiry),
-    /// Adds to a decimal 64-bit integer. Returns the sum.
-    Increment(i64),
-    /// Adds this decimal number. Returns the sum as a value.
-    IncrementFloat(Value),
-    /// Appends bytes. Returns the new length.
-    Append(Value),
-    /// Overwrites bytes from an offset, padding with zeros. Returns the new length.
-    SetRange(u64, Value),
-}
-
-impl Operation {
-    /// Returns the value and deletes it.
-    pub const TAKE: Self = Self::GetAndExpire(Expiry::At(0));
-
-    /// Whether it can change the key.
-    pub fn may_write(&self) -> bool {
-        !matches!(self, Self::Get | Self::Exists | Self::Length | Self::GetRange(..) | Self::GetExpiry)
-    }
-
-    /// Whether it can make the key larger.
-    pub fn may_grow(&self) -> bool {
-        self.may_write() && !matches!(self, Self::Delete | Self::Expire(..) | Self::GetAndExpire(_))
-    }
-
-    /// The bytes that it stores or adds.
-    pub fn value(&self) -> Option<&Value> {
-        match self {
-            Self::Put(value, _)
-            | Self::Set { value, .. }
-            | Self::IncrementFloat(value)
-            | Self::Append(value)
-            | Self::SetRange(_, value) => Some(value),
-            _ => None,
-        }
-    }
-
-    /// The total size of the values that it carries.
-    pub fn value_bytes(&self) -> usize {
-        let compared = match self {
-            Self::Set { condition: SetCondition::Equals(value), .. } => value.len(),
-            _ => 0,
-        };
-        compared + self.value().map_or(0, Value::len)
-    }
-}
-
-/// When [`Operation::Set`] writes.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum SetCondition {
-    /// No option.
-    Always,
-    /// NX.
-    Absent,
-    /// XX.
-    Present,
-    /// IFEQ.
-    Equals(Value),
-}
-
-impl SetCondition {
-    /// Whether it holds for a key with this value.
-    pub fn holds(&self, old: Option<&Value>) -> bool {
-        match self {
-            Self::Always => true,
-            Self::Absent => old.is_none(),
-            Self::Present => old.is_some(),
-            Self::Equals(value) => old == Some(value),
-        }
-    }
-}
-
-/// When a value expires.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum Expiry {
-    /// After the bucket's TTL, if it has one.
-    BucketDefault,
-    /// Never.
-    Never,
-    /// After so many milliseconds.
-    After(u64),
-    /// At this time, in milliseconds since 1970.
-    At(u64),
-}
-
-impl Expiry {
-    /// The equivalent of [`Put::time_to_live_ms`](super::client::Put::time_to_live_ms).
-    pub fn from_time_to_live_ms(time_to_live_ms: Option<u64>) -> Self {
-        match time_to_live_ms {
-            None => Self::BucketDefault,
-            Some(0) => Self::Never,
-            Some(ms) => Self::After(ms),
-        }
-    }
-
-    /// The time that it names, ignoring the bucket's TTL.
-    pub fn at_ms(self, now_ms: u64) -> Option<u64> {
-        match self {
-            Self::BucketDefault | Self::Never => None,
-            Self::After(ms) => Some(now_ms.saturating_add(ms)),
-            Self::At(at_ms) => Some(at_ms),
-        }
-    }
-}
-
-/// When a TTL is changed: the options of Redis's EXPIRE.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum TtlCondition {
-    /// No option.
-    Always,
-    /// NX.
-    HasNoTtl,
-    /// XX.
-    HasTtl,
-    /// GT.
-    Later,
-    /// LT.
-    Earlier,
-    /// LT XX.
-    HasTtlAndEarlier,
-}
-
-impl TtlCondition {
-    /// Whether it allows a change between these expiry times.
-    pub fn holds(self, old: Option<u64>, new: Option<u64>) -> bool {
-        let order = new.unwrap_or(u64::MAX).cmp(&old.unwrap_or(u64::MAX));
-        match self {
-            Self::Always => true,
-            Self::HasNoTtl => old.is_none(),
-            Self::HasTtl => old.is_some(),
-            Self::Later => order.is_gt(),
-            Self::Earlier => order.is_lt(),
-            Self::HasTtlAndEarlier => old.is_some() && order.is_lt(),
-        }
-    }
-}
-
 /// The result of an [`Update`] that was decided.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -325,9 +206,9 @@ pub struct Updated {
     pub is_written: bool,
     /// One for each operation; none if a precondition was false.
     pub results: Vec<Result<Output, OperationError>>,
-    /// The key's version afterwards.
+    /// The key's version afterwards, or [`Version::unknown`] after a convergent update.
     pub version: Version,
-    /// Pass this to a plain put to replace that version.
+    /// Pass this to a plain put to replace that version. A convergent update returns none.
     pub context: Option<Context>,
     /// What the key holds, if that was requested and no operation ran.
     pub contents: Option<Contents>,
@@ -351,15 +232,18 @@ impl Updated {
 }
 
 /// What a key holds, as operations see it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Contents {
     /// No value.
+    #[default]
     Absent,
-    /// One value, and when it expires, in milliseconds since 1970.
+    /// One value or a counter, and when it expires, in milliseconds since 1970.
     Value(Value, Option<u64>),
     /// So many siblings that differ.
     Siblings(usize),
+    /// A set or a map, and when it expires.
+    Collection(Collection, Option<u64>),
 }
 
 impl Contents {
@@ -370,56 +254,30 @@ impl Contents {
         if siblings.len() > 1 && siblings.iter().any(|sibling| sibling.value != longest.value) {
             return Self::Siblings(siblings.len());
         }
+        if DataType::of_sibling(longest).is_some_and(DataType::is_collection) {
+            // What cannot be decoded must pass for neither a string nor a missing key.
+            return Collection::of(longest)
+                .map_or(Self::Siblings(1), |collection| Self::Collection(collection, longest.expires_ms));
+        }
         longest.value.clone().map_or(Self::Absent, |value| Self::Value(value, longest.expires_ms))
     }
-}
 
-/// What an [`Operation`] returns.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum Output {
-    /// The key had no value to return.
-    Absent,
-    /// Yes or no.
-    Flag(bool),
-    /// A sum or a length.
-    Integer(i64),
-    /// A value, or a part of it.
-    Value(Value),
-    /// When the value expires, in milliseconds since 1970.
-    Expires(Option<u64>),
-}
+    /// Its type, with a counter as a string. `None`: the key is absent.
+    pub fn data_type(&self) -> Option<DataType> {
+        match self {
+            Self::Absent => None,
+            Self::Value(..) | Self::Siblings(_) => Some(DataType::String),
+            Self::Collection(collection, _) => Some(collection.data_type()),
+        }
+    }
 
-/// Why an [`Operation`] changed nothing.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
-#[non_exhaustive]
-pub enum OperationError {
-    /// It needs one value, and the key has so many siblings.
-    #[error("the key has {0} concurrent values")]
-    Siblings(usize),
-    /// The value is not a decimal 64-bit integer.
-    #[error("value is not an integer or out of range")]
-    NotAnInteger,
-    /// The sum does not fit into 64 bits.
-    #[error("increment or decrement would overflow")]
-    Overflow,
-    /// The value or the increment is not a number.
-    #[error("value is not a valid float")]
-    NotAFloat,
-    /// The sum is not a finite number.
-    #[error("increment would produce NaN or Infinity")]
-    NotFinite,
-    /// The result would exceed the bucket's limit.
-    #[error("the value would be {bytes} bytes; the limit is {max}")]
-    TooLong {
-        /// The size of the result.
-        bytes: u64,
-        /// The limit.
-        max: u64,
-    },
-    /// The node does not implement the operation.
-    #[error("the operation is not supported")]
-    Unsupported,
+    /// When it expires, in milliseconds since 1970.
+    pub fn expires_ms(&self) -> Option<u64> {
+        match self {
+            Self::Value(_, expires_ms) | Self::Collection(_, expires_ms) => *expires_ms,
+            Self::Absent | Self::Siblings(_) => None,
+        }
+    }
 }
 
 #[cfg(test)]

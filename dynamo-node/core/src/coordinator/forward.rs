@@ -16,6 +16,7 @@ use super::{Event, Step};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::message::Body;
+use crate::ring::preference::PreferenceList;
 use crate::row::Row;
 use crate::time::Instant;
 use crate::view::View;
@@ -230,6 +231,12 @@ fn reachable(view: View<'_>, nodes: &[NodeId]) -> Vec<NodeId> {
     others
 }
 
+/// The first fallbacks that could coordinate a write while no owner responds.
+pub(super) fn minting_fallbacks(view: View<'_>, list: &PreferenceList) -> Vec<NodeId> {
+    let can_mint = |node: &NodeId| view.members.is_up(*node) && view.state().may_mint_for_others(*node);
+    list.fallbacks(&view.state().ring).filter(can_mint).take(FALLBACKS_TRIED_MAX).collect()
+}
+
 /// The nodes that may coordinate a request instead of this one, in order; `None`: this node may.
 fn whom(cx: &Context<'_>, view: View<'_>, request: &Request) -> Result<Option<Vec<NodeId>>, Failure> {
     let state = view.state();
@@ -260,9 +267,7 @@ fn whom(cx: &Context<'_>, view: View<'_>, request: &Request) -> Result<Option<Ve
                 return Ok(Some(reachable(view, &list.readers)));
             }
             // No owner answers: the first fallback mints, and that may be this node (rule P8). If it cannot, the next one does.
-            let can_mint = |node: &NodeId| view.members.is_up(*node) && state.may_mint_for_others(*node);
-            let fallbacks: Vec<NodeId> =
-                list.fallbacks(&state.ring).filter(can_mint).take(FALLBACKS_TRIED_MAX).collect();
+            let fallbacks = minting_fallbacks(view, &list);
             let is_first = fallbacks.first().is_none_or(|&node| node == me);
             Ok((!is_first).then(|| fallbacks.into_iter().filter(|&node| node != me).collect()))
         }

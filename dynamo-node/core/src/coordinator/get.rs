@@ -1,6 +1,7 @@
 //! Coordinates a quorum read (Dynamo §4.5, §5): responds after R replicas with all concurrent siblings, then
 //! runs read repair in the background. A busy node queries only the R fastest replicas at first.
 
+mod for_update;
 mod repair;
 mod spares;
 
@@ -9,10 +10,11 @@ use std::sync::Arc;
 
 use shared::error::Failure;
 use shared::id::NodeId;
-use shared::wire::client::{self, ClockEntry, Got};
+use shared::wire::client;
 use shared::wire::rpc::Answer;
 use smallvec::SmallVec;
 
+use super::reading::{Reader, got_of};
 use super::settings::{Own, Settings};
 use super::stopwatch::Stopwatch;
 use super::trace::{Log, Said};
@@ -22,13 +24,12 @@ use crate::ids::OpId;
 use crate::measure::Kind;
 use crate::message::{Body, Held, Standing};
 use crate::pending::Pending;
-use crate::record::{Content, Record, RecordHash, Sibling};
+use crate::record::{Record, RecordHash};
 use crate::ring::preference::{PreferenceList, Target};
 use crate::row::Row;
 use crate::store::{Found, Outcome, Query, StoreFailure};
 use crate::tally::{Tally, Verdict};
-use crate::time::{Instant, Timestamp};
-use crate::version::context;
+use crate::time::Instant;
 use crate::view::View;
 
 /// Those who are asked: three, as a rule.
@@ -84,7 +85,7 @@ pub(super) struct Get {
     remind_after_ms: u64,
     deadline: Instant,
     linger_until: Instant,
-    reads_at: Timestamp,
+    reader: Reader,
 }
 
 /// How long a node that places the partition otherwise is given to learn better, or to teach us better, in milliseconds.
@@ -100,18 +101,26 @@ impl Get {
         asked: client::Get,
         is_poll: bool,
     ) -> Result<(Box<Self>, Step), Failure> {
-        let Charge { caller, deadline, reads_at, log } = charge;
         let own = Own { r: asked.r, strict: asked.strict, ..Own::default() };
         let settings = Settings::of(view.state(), asked.bucket, own)?;
-        let row = Row::new(asked.bucket, asked.key);
-        let mut get = Box::new(Self {
+        let mut get = Self::new(cx, view, charge, Row::new(asked.bucket, asked.key), settings);
+        get.is_poll = is_poll;
+        get.ask(cx, view, op)?;
+        cx.counters.gets += 1;
+        let step = Step::Wait(get.next_wake());
+        Ok((get, step))
+    }
+
+    fn new(cx: &Context<'_>, view: View<'_>, charge: Charge, row: Row, settings: Settings) -> Box<Self> {
+        let Charge { caller, deadline, reader, log } = charge;
+        Box::new(Self {
             caller: Some(caller),
             is_for_repair: caller == Caller::Nobody,
-            is_poll,
+            is_poll: false,
+            write_quorum: view.state().write_quorum_of(row.bucket()).min(view.state().quorum.w()),
             list: view.preference_list(&row),
             row,
             settings,
-            write_quorum: view.state().write_quorum_of(asked.bucket).min(view.state().quorum.w()),
             others: Targets::new(),
             spares: Targets::new(),
             spares_at: cx.now.monotonic.plus_ms(cx.config.hedge_after_ms),
@@ -134,12 +143,8 @@ impl Get {
             remind_after_ms: 0,
             deadline,
             linger_until: deadline,
-            reads_at,
-        });
-        get.ask(cx, view, op)?;
-        cx.counters.gets += 1;
-        let step = Step::Wait(get.next_wake());
-        Ok((get, step))
+            reader,
+        })
     }
 
     /// Who waits for it.
@@ -189,19 +194,30 @@ impl Get {
         Ok(())
     }
 
-    /// The partition is placed otherwise by now: whoever answers for it now is asked, from the beginning, under a new name;
-    /// answers to the old one do not count. `None`: nothing that matters here has changed.
-    pub(super) fn moved(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Option<(OpId, Step)> {
-        let list = view.preference_list(&self.row);
-        if self.caller.is_none() || list.epoch == self.list.epoch {
-            return None;
+    /// Handles an event. Returns the id under which it goes on: asking from the beginning takes a new one, so that
+    /// earlier responses do not count.
+    pub(super) fn handle(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        op: OpId,
+        event: Event,
+    ) -> (OpId, Step) {
+        if matches!(event, Event::Moved) && self.caller.is_some() {
+            let list = view.preference_list(&self.row);
+            if list.epoch != self.list.epoch {
+                self.list = list;
+                return self.again(cx, view);
+            }
         }
-        self.list = list;
-        Some(self.again(cx, view))
+        match self.on(cx, view, op, event) {
+            Step::Again => self.again(cx, view),
+            step => (op, step),
+        }
     }
 
     /// Asks everybody from the beginning, under a new name.
-    pub(super) fn again(&mut self, cx: &mut Context<'_>, view: View<'_>) -> (OpId, Step) {
+    fn again(&mut self, cx: &mut Context<'_>, view: View<'_>) -> (OpId, Step) {
         self.tally = Tally::new(self.settings.quorum.r());
         self.uncompared = 0;
         self.answers.clear();
@@ -271,7 +287,7 @@ impl Get {
         }
     }
 
-    pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) -> Step {
+    fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) -> Step {
         let me = cx.me.node;
         match event {
             Event::Applied(Outcome::Query(Found::Held { record, hash, stamped })) => {
@@ -417,7 +433,11 @@ impl Get {
     /// Answers if there is an answer; then waits a while for the rest, and repairs.
     fn conclude(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Step {
         let now = cx.now.monotonic;
-        match self.tally.verdict() {
+        let verdict = self.tally.verdict();
+        if self.caller == Some(Caller::Round) && (verdict != Verdict::Pending || now >= self.deadline) {
+            return Step::Done;
+        }
+        match verdict {
             Verdict::Reached => {
                 if self.caller.is_some() {
                     self.linger(cx);
@@ -442,7 +462,7 @@ impl Get {
     }
 
     fn tell(&mut self, cx: &mut Context<'_>, view: View<'_>, result: Result<Answer, Failure>) {
-        if let Some(caller) = self.caller.take() {
+        if let Some(caller) = self.caller.take().filter(|&caller| caller != Caller::Round) {
             let bytes = self.merged.as_ref().map_or(0, |record| record.value_bytes());
             self.stopwatch.answered(cx, &self.row, bytes, result.as_ref());
             self.log.answer(cx, view, caller, result);
@@ -452,7 +472,7 @@ impl Get {
     fn answer(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let nothing = Record::default();
         let record = self.merged.as_deref().unwrap_or(&nothing);
-        let got = got_of(cx, view, &self.row, record, self.reads_at, self.tally.reached());
+        let got = got_of(cx, view, &self.row, record, self.reader, self.tally.reached());
         self.tell(cx, view, got.map(Answer::Got));
     }
 
@@ -485,49 +505,9 @@ fn whom_to_ask(view: View<'_>, list: &PreferenceList, strict: bool) -> Targets {
     asked
 }
 
-/// What a reader sees of a merged record.
-pub(super) fn got_of(
-    cx: &Context<'_>,
-    view: View<'_>,
-    row: &Row,
-    record: &Record,
-    reads_at: Timestamp,
-    replicas: u8,
-) -> Result<Got, Failure> {
-    let siblings = siblings_of(view, record, reads_at);
-    let clock = record.clock.entries().map(|(dot, at)| view.entry(dot, at)).collect();
-    let context = context::seal(&view.declared.secret, row.token(), record.past())
-        .map_err(|error| Failure::StoreFailed { node: cx.name(), reason: error.to_string() })?;
-    Ok(Got { context, siblings, clock, replicas })
-}
-
-/// The unexpired siblings of a record.
-pub(super) fn siblings_of(view: View<'_>, record: &Record, reads_at: Timestamp) -> Vec<client::Sibling> {
-    let live = record.siblings.iter().filter(|(_, sibling)| !sibling.is_expired(reads_at));
-    let mut siblings: Vec<client::Sibling> =
-        live.map(|(&dot, sibling)| shown(sibling, view.entry(dot, sibling.stamp.wall))).collect();
-    // Users refer to siblings by number, so a new one goes last.
-    siblings.sort_by_key(|sibling| (sibling.wall_ms, sibling.dot.actor, sibling.dot.counter));
-    siblings
-}
-
 /// A record that holds only votes is a "not found".
 fn is_found(held: &Held) -> bool {
     matches!(held, Held::Same) || matches!(held, Held::Record(record) if !record.clock.is_empty())
-}
-
-fn shown(sibling: &Sibling, dot: ClockEntry) -> client::Sibling {
-    client::Sibling {
-        value: match &sibling.content {
-            Content::Value(value) => Some(value.clone()),
-            Content::Tombstone => None,
-        },
-        dot,
-        wall_ms: sibling.stamp.wall.0,
-        expires_ms: sibling.expires.map(|expires| expires.0),
-        policy: sibling.policy,
-        circumstances: sibling.circumstances,
-    }
 }
 
 /// What one replica has answered.

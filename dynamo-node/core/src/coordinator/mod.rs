@@ -5,12 +5,14 @@ mod confirm;
 mod consensus;
 mod forward;
 mod get;
+mod inspect;
 mod intake;
 mod lean;
 mod operation;
 mod overload;
 mod put;
 mod ranking;
+mod reading;
 mod scan;
 mod settings;
 mod spread;
@@ -33,7 +35,7 @@ use crate::in_flight::InFlight;
 use crate::measure::Kind;
 use crate::message::{Body, Held, KnownVersion, ScanBatch, Standing, VoteReply};
 use crate::store::{Outcome, StoreFailure};
-use crate::time::{Instant, Timestamp};
+use crate::time::Instant;
 use crate::version::Stamp;
 use crate::view::View;
 
@@ -42,6 +44,7 @@ use forward::Forward;
 use lean::Lean;
 use operation::{Operation, deadline_of, start};
 use overload::Limiter;
+use reading::Reader;
 use trace::Log;
 use twinless::Twinless;
 
@@ -50,10 +53,18 @@ use twinless::Twinless;
 struct Charge {
     caller: Caller,
     deadline: Instant,
-    /// What has expired by then is not shown.
-    reads_at: Timestamp,
+    reader: Reader,
     /// Empty, unless it is traced.
     log: Log,
+}
+
+impl Charge {
+    /// For the read or the write of convergent updates.
+    fn for_update(cx: &Context<'_>, deadline: Instant, is_traced: bool) -> Self {
+        let reader = Reader { wall: cx.cluster_time, reads_collections: true };
+        let log = if is_traced { Log::begun(cx.now) } else { Log::default() };
+        Self { caller: Caller::Round, deadline, reader, log }
+    }
 }
 
 /// What an operation wants after something has happened to it.
@@ -299,7 +310,7 @@ impl Coordinator {
     /// A get has found a row damaged here, and may refill it from owners that puts under way have not reached yet. Those puts would
     /// count a copy that is gone, so they end with an unknown outcome.
     pub(crate) fn damaged(&mut self, cx: &mut Context<'_>, view: View<'_>, row: &crate::row::Row) {
-        if let Some(op) = self.consensus.proposer_of(row) {
+        if let Some(op) = self.consensus.turn_of(row) {
             self.happen(cx, view, op, Event::Corrupt);
         }
         for op in self.names(|_| true) {
@@ -400,7 +411,11 @@ impl Coordinator {
 
     /// How many puts are under way: each may still leave a hint.
     pub(crate) fn puts_under_way(&self) -> usize {
-        self.operations.iter().filter(|(_, entry)| matches!(entry.operation, Operation::Put(_))).count()
+        let is_put = |entry: &Entry| match &entry.operation {
+            Operation::Converge(round) => round.is_writing(),
+            operation => matches!(operation, Operation::Put(_)),
+        };
+        self.operations.iter().filter(|(_, entry)| is_put(entry)).count()
     }
 
     /// Wakes what wanted to be woken by now.
@@ -476,14 +491,17 @@ impl Coordinator {
 
     fn keep(&mut self, cx: &mut Context<'_>, view: View<'_>, mut entry: Entry, step: Step) {
         match (step, &mut entry.operation) {
-            (Step::Wait(wake), _) => {
+            (Step::Wait(wake), operation) => {
+                if let Operation::Converge(round) = operation {
+                    self.consensus.continues(round.row(), entry.op);
+                }
                 entry.rounds.begin(cx);
                 self.wakes.insert((wake, entry.op.number()));
                 self.operations.insert(entry.op.number(), Entry { wake, ..entry });
             }
             (_, Operation::Get(get)) => get.account(cx, view),
             (_, Operation::Put(put)) => put.account(cx, view),
-            (_, operation) => self.consensus.forget(operation),
+            _ => self.end_turn(cx, view, entry),
         }
     }
 }

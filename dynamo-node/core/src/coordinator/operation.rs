@@ -4,10 +4,12 @@ use shared::error::Failure;
 use shared::wire::rpc::{Request, Stamping, Verb};
 
 use super::confirm::Confirm;
-use super::consensus::{Delegate, Proposer};
+use super::consensus::{Converge, Delegate, Proposer};
 use super::forward::Forward;
 use super::get::Get;
+use super::inspect::Inspect;
 use super::put::Put;
+use super::reading::Reader;
 use super::scan::Scan;
 use super::trace::Log;
 use super::twinless::Twinless;
@@ -27,7 +29,9 @@ pub(super) enum Operation {
     Forward(Box<Forward>),
     Confirm(Box<Confirm>),
     Propose(Box<Proposer>),
+    Converge(Box<Converge>),
     Delegate(Box<Delegate>),
+    Inspect(Box<Inspect>),
 }
 
 impl Operation {
@@ -36,13 +40,18 @@ impl Operation {
         match self {
             Self::Get(get) => Some((Kind::Get, get.unanswered_since()?)),
             Self::Put(put) => Some((Kind::Put, put.unanswered_since()?)),
+            Self::Converge(round) => Some((Kind::Put, round.unanswered_since()?)),
             _ => None,
         }
     }
 
-    /// How many requests wait in it for consensus.
+    /// How many requests wait in it for their key's turn.
     pub(super) fn waiting(&self) -> usize {
-        if let Self::Propose(proposer) = self { proposer.waiting() } else { 0 }
+        match self {
+            Self::Propose(proposer) => proposer.waiting(),
+            Self::Converge(round) => round.waiting(),
+            _ => 0,
+        }
     }
 
     /// Tells it what happened. Says under which name it goes on, and how: a get that asks anew takes another.
@@ -53,16 +62,8 @@ impl Operation {
         op: OpId,
         event: Event,
     ) -> (OpId, Step) {
-        if let (Self::Get(get), Event::Moved) = (&mut *self, &event)
-            && let Some(again) = get.moved(cx, view)
-        {
-            return again;
-        }
         let step = match self {
-            Self::Get(get) => match get.on(cx, view, op, event) {
-                Step::Again => return get.again(cx, view),
-                step => step,
-            },
+            Self::Get(get) => return get.handle(cx, view, op, event),
             Self::Put(put) => match put.on(cx, view, op, event) {
                 Step::Again => return put.again(cx, view),
                 step => step,
@@ -71,7 +72,9 @@ impl Operation {
             Self::Scan(scan) => return scan.on(cx, view, event),
             Self::Forward(forward) => forward.on(cx, view, op, event),
             Self::Propose(proposer) => proposer.on(cx, view, event),
+            Self::Converge(round) => return round.on(cx, view, op, event),
             Self::Delegate(delegate) => delegate.on(cx, view, op, event),
+            Self::Inspect(inspect) => inspect.on(cx, view, event),
         };
         (op, step)
     }
@@ -82,10 +85,12 @@ impl Operation {
             Self::Get(get) => (get.into_caller(), failure.clone()),
             Self::Scan(scan) => (Some(scan.caller()), failure.clone()),
             Self::Confirm(confirm) => (Some(confirm.caller), failure.clone()),
+            Self::Inspect(inspect) => (Some(inspect.caller), failure.clone()),
             Self::Put(put) => put.into_caller(),
             Self::Forward(forward) => forward.into_caller(),
             Self::Delegate(delegate) => delegate.into_caller(failure),
             Self::Propose(proposer) => return proposer.end(cx, state_version, failure),
+            Self::Converge(round) => return round.end(cx, state_version, failure),
         };
         if let Some(caller) = caller {
             cx.answer(caller, state_version, Err(failure));
@@ -115,8 +120,9 @@ pub(super) fn start(
     }
     let Request { id, sent_ms, verb, options, .. } = request;
     let (verb, log) = Log::of(cx, verb);
-    let reads_at = intake::reads_at(cx.cluster_time, sent_ms);
-    let charge = Charge { caller, deadline, reads_at, log };
+    let wall = intake::reads_at(cx.cluster_time, sent_ms);
+    let reader = Reader { wall, reads_collections: options.reads_collections };
+    let charge = Charge { caller, deadline, reader, log };
     match verb {
         Verb::Get(asked) => {
             let (get, step) = Get::start(cx, view, op, charge, asked, options.is_poll)?;
@@ -133,6 +139,10 @@ pub(super) fn start(
             let named = intake::Named { id, sent_ms, stamping };
             let (put, step) = Put::start(cx, view, op, charge, named, &asked, twinless)?;
             Ok((Operation::Put(put), step))
+        }
+        Verb::Inspect(asked) => {
+            let (inspect, step) = Inspect::start(cx, view, op, &charge, asked)?;
+            Ok((Operation::Inspect(inspect), step))
         }
         Verb::Scan(_) | Verb::Records(_) | Verb::Digests(_) | Verb::Keys(_) | Verb::Listing(_) => {
             let (scan, step) = Scan::start(cx, view, op, &charge, verb)?;

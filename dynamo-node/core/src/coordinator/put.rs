@@ -3,6 +3,8 @@
 //!
 //! After responding, it continues until every owner has the write or a hint is stored for it.
 
+mod for_update;
+
 use std::sync::Arc;
 
 use shared::error::Failure;
@@ -35,7 +37,7 @@ use crate::state::ClusterState;
 use crate::store::{Effected, Found, HintBody, OpKind, Outcome, Query, StoreFailure};
 use crate::tally::Verdict;
 use crate::time::{Instant, Timestamp};
-use crate::version::{Dot, context};
+use crate::version::{Actor, Dot, context};
 use crate::view::View;
 
 /// One put under way.
@@ -71,6 +73,8 @@ pub(super) struct Put {
     again_at: Option<Instant>,
     deadline: Instant,
     reads_at: Timestamp,
+    /// For [`Caller::Round`], until it is collected.
+    outcome: Option<Result<(), Failure>>,
 }
 
 /// How many have to confirm a write at least, whatever its client asks for: where somebody is concerned who has only begun to join,
@@ -109,7 +113,6 @@ impl Put {
         asked: &client::Put,
         twinless: &Twinless,
     ) -> Result<(Box<Self>, Step), Failure> {
-        let Charge { caller, deadline, reads_at, log } = charge;
         let state = view.state();
         let own = Own { w: asked.w, strict: asked.strict, durability: asked.durability, r: None };
         let settings = Settings::of(state, asked.bucket, own)?;
@@ -122,18 +125,35 @@ impl Put {
         if state.protocol > Protocol::FIRST {
             write.twinless = twinless.among(&write.past.requests);
         }
+        let mut put = Self::new(cx, view, charge, named.id, (row, list, settings), value_bytes)?;
+        put.first_round = FirstRound::of(cx, named, &write);
+        put.store(cx, view, op, write);
+        cx.counters.puts += 1;
+        let step = Step::Wait(put.reroute_at.min(put.deadline));
+        Ok((put, step))
+    }
+
+    fn new(
+        cx: &Context<'_>,
+        view: View<'_>,
+        charge: Charge,
+        request: RequestId,
+        (row, list, settings): (Row, PreferenceList, Settings),
+        value_bytes: usize,
+    ) -> Result<Box<Self>, Failure> {
+        let Charge { caller, deadline, reader, log } = charge;
         let as_owner = list.readers.contains(&cx.me.node);
         // A large value that is still on its way would be sent a second time, as a hint.
         let hint_after_ms = cx.config.hint_after_ms + transfer_ms(value_bytes as u64);
-        let mut put = Box::new(Self {
+        Ok(Box::new(Self {
             caller: Some(caller),
-            request: named.id,
+            request,
             partition: view.partition_of(&row),
             row,
             settings,
             as_owner,
             spread: spread_over(cx, view, list, settings)?,
-            first_round: FirstRound::of(cx, named, &write),
+            first_round: None,
             second_write: None,
             is_repeated: false,
             record: None,
@@ -147,12 +167,9 @@ impl Put {
             hint_at: cx.now.monotonic.plus_ms(hint_after_ms),
             again_at: None,
             deadline,
-            reads_at,
-        });
-        put.store(cx, view, op, write);
-        cx.counters.puts += 1;
-        let step = Step::Wait(put.reroute_at.min(deadline));
-        Ok((put, step))
+            reads_at: reader.wall,
+            outcome: None,
+        }))
     }
 
     /// Runs the second round under a new operation id, so that acknowledgements of the first do not count.
@@ -202,8 +219,25 @@ impl Put {
         self.log.tell(cx, view, &self.spread.list.holders, self.spread.needed());
     }
 
-    /// Mints at home. Owners that are absent and for whom nobody stands in are marked in the same batch.
+    /// Mints at home.
     fn store(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, write: Write) {
+        let (fresh, as_owner, absent) = self.prepare_store(cx, view);
+        let bounds = bounds(cx, view, self.settings);
+        self.submit(
+            cx,
+            view,
+            op,
+            OpKind::Coordinate { write: Box::new(write), fresh, as_owner, absent, bounds },
+        );
+    }
+
+    fn submit(&self, cx: &mut Context<'_>, view: View<'_>, op: OpId, kind: OpKind) {
+        cx.lane(view.lane(self.row.clone(), self.settings.durability, kind), Pending::Coordinator(op));
+    }
+
+    /// Returns a fresh actor, whether this node is an owner, and the absent owners without a fallback. The store marks
+    /// those in the same batch.
+    fn prepare_store(&mut self, cx: &mut Context<'_>, view: View<'_>) -> (Actor, bool, Vec<NodeId>) {
         self.log.absent(cx.now, view, &self.spread.list.holders);
         self.log.asked(cx.now, cx.me.node, self.spread.own_ward());
         let absent: Vec<NodeId> = if self.as_owner {
@@ -215,11 +249,7 @@ impl Put {
         };
         cx.counters.hints_kept += absent.len() as u64;
         absent.iter().for_each(|&owner| self.spread.cover(owner));
-        let fresh = crate::version::Actor::of(cx.me.node, cx.entropy.draw_u64());
-        let bounds = bounds(cx, view, self.settings);
-        let as_owner = self.as_owner;
-        let kind = OpKind::Coordinate { write: Box::new(write), fresh, as_owner, absent, bounds };
-        cx.lane(view.lane(self.row.clone(), self.settings.durability, kind), Pending::Coordinator(op));
+        (Actor::of(cx.me.node, cx.entropy.draw_u64()), self.as_owner, absent)
     }
 
     pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) -> Step {
@@ -271,6 +301,7 @@ impl Put {
         cx.counters.truncated_entries += effected.losses.truncated_entries;
         (self.stamped, self.minted) = (effected.stamped, effected.minted);
         match effected.minted {
+            None if self.caller == Some(Caller::Round) => {}
             None => cx.counters.duplicate_requests += 1,
             Some(_) if record.is_conflict() => cx.counters.siblings_made += 1,
             Some(_) => {}
@@ -429,9 +460,13 @@ impl Put {
     }
 
     fn tell(&mut self, cx: &mut Context<'_>, view: View<'_>, result: Result<Answer, Failure>) {
-        if let Some(caller) = self.caller.take() {
-            self.stopwatch.answered(cx, &self.row, self.value_bytes, result.as_ref());
-            self.log.answer(cx, view, caller, result);
+        match self.caller.take() {
+            Some(Caller::Round) => self.outcome = Some(result.map(drop)),
+            Some(caller) => {
+                self.stopwatch.answered(cx, &self.row, self.value_bytes, result.as_ref());
+                self.log.answer(cx, view, caller, result);
+            }
+            None => {}
         }
     }
 
@@ -485,7 +520,9 @@ impl Put {
         let (Some(record), Some(_)) = (&self.record, self.caller) else { return };
         // As many as a reader finds.
         let live = || record.siblings.values().filter(|sibling| !sibling.is_expired(self.reads_at));
-        let is_alone = live().count() == 1 && live().all(|sibling| sibling.request == self.request);
+        let is_alone = live().count() == 1
+            && live().all(|sibling| sibling.request == self.request)
+            && record.active_typed().is_none();
         let seal = || context::seal(&view.declared.secret, self.row.token(), record.past()).ok();
         let written = Written {
             context: if is_alone { seal() } else { None },

@@ -82,7 +82,9 @@ impl FirstRound {
         if record.superseded.contains(id) {
             return None;
         }
-        let rival = self.outranked_by.max(record.lww_stamp().filter(|_| !record.knows(id)))?;
+        // Typed entries that survive beside it are stamped higher.
+        let is_outranked_here = !record.knows(id) || record.active_typed().is_some();
+        let rival = self.outranked_by.max(record.lww_stamp().filter(|_| is_outranked_here))?;
         let Some(mut write) = self.write else { return Some(SecondRound::BySender(rival)) };
         write.stamp = Some(rival.next_write(id));
         (is_traced || cx.cluster_time.0.abs_diff(sent_ms) < NOT_YET_RETRIED_MS)

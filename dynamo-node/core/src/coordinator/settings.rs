@@ -5,6 +5,7 @@ use shared::id::BucketId;
 use shared::level::Durability;
 use shared::map::{Bucket, ConflictPolicy};
 use shared::quorum::Quorum;
+use shared::wire::update::Convergent;
 
 use crate::state::ClusterState;
 
@@ -27,6 +28,12 @@ pub(super) struct Own {
     pub(super) w: Option<u8>,
     pub(super) strict: Option<bool>,
     pub(super) durability: Option<Durability>,
+}
+
+impl From<Convergent> for Own {
+    fn from(Convergent { r, w, strict, durability, .. }: Convergent) -> Self {
+        Self { r, w, strict, durability }
+    }
 }
 
 impl Settings {

@@ -58,13 +58,18 @@ impl Log {
         }
     }
 
-    fn begun(now: Now) -> Self {
+    pub(super) fn begun(now: Now) -> Self {
         Self(Some(Box::new(Account { began: now.monotonic, events: Vec::new(), end: None })))
     }
 
     /// Whether somebody wants it.
     pub(super) fn is_kept(&self) -> bool {
         self.0.is_some()
+    }
+
+    /// Takes the events so far, for a trace that has its own form.
+    pub(super) fn take_events(&mut self) -> Vec<TraceEvent> {
+        self.0.as_mut().map(|account| std::mem::take(&mut account.events)).unwrap_or_default()
     }
 
     /// A node was asked, or sent the record.
@@ -259,5 +264,11 @@ fn clock_of(view: View<'_>, record: &Record) -> Vec<ClockEntry> {
 }
 
 fn dots_of(view: View<'_>, record: &Record) -> Vec<ClockEntry> {
-    record.siblings.iter().map(|(&dot, sibling)| view.entry(dot, sibling.stamp.wall)).collect()
+    let siblings = record.siblings.iter().map(|(&dot, sibling)| view.entry(dot, sibling.stamp.wall));
+    // A typed key may have thousands of entries, so each actor's latest write stands for its own.
+    let typed = record
+        .clock
+        .entries()
+        .filter(|(dot, _)| record.active_typed().is_some() && !record.siblings.contains_key(dot));
+    siblings.chain(typed.map(|(dot, at)| view.entry(dot, at))).collect()
 }

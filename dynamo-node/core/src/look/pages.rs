@@ -8,14 +8,16 @@ use shared::key::{Key, VALUE_BYTES_MAX};
 use shared::wire::conflict::{CONFLICTS_PAGE_MAX, Conflict, ConflictNote, ConflictsAsked, ConflictsPage};
 use shared::wire::look::Seen;
 use shared::wire::repair::{QuarantinePage, Quarantined, QuarantinedValue};
+use shared::wire::types::DataType;
 
 use crate::context::Context;
 use crate::effect::Reply;
 use crate::ids::CallId;
 use crate::pending::{Page, Pending};
-use crate::record::{Content, Sibling};
+use crate::record::{Content, Record, Sibling};
 use crate::row::Row;
 use crate::store::{Found, QuarantineEntry, Query};
+use crate::time::Timestamp;
 use crate::view::View;
 
 /// How many entries of the conflict index one page looks at, at most.
@@ -125,11 +127,30 @@ fn quarantine_page(rows: Vec<(Row, QuarantineEntry)>, next: Option<&Row>) -> Qua
             bucket,
             key,
             at_ms: aside.at.0,
-            values: aside.record.iter().flat_map(|record| record.siblings.values()).map(shown).collect(),
+            values: aside.record.as_ref().map_or_else(Vec::new, |record| values_of(record, aside.at)),
             bytes: aside.bytes,
         });
     }
     page
+}
+
+/// Never empty, which would mean that the record is corrupt.
+fn values_of(record: &Record, wall: Timestamp) -> Vec<QuarantinedValue> {
+    let record = record.at(wall);
+    let Some(typed) = record.synthetic_sibling(wall) else {
+        let deletion = QuarantinedValue { value: None, wall_ms: wall.0, expires_ms: None };
+        return if record.siblings.is_empty() {
+            vec![deletion]
+        } else {
+            record.siblings.values().map(shown).collect()
+        };
+    };
+    let data_type = DataType::of_sibling(&typed);
+    let value = QuarantinedValue { value: typed.value, wall_ms: typed.wall_ms, expires_ms: typed.expires_ms };
+    match data_type.filter(|data_type| data_type.is_collection()) {
+        Some(data_type) => QuarantinedValue::of_collection(data_type, value),
+        None => vec![value],
+    }
 }
 
 fn shown(sibling: &Sibling) -> QuarantinedValue {

@@ -35,7 +35,7 @@ pub(super) fn ask(cx: &mut Context<'_>, view: View<'_>, from: NodeId, said: Reap
                         let (records, entries) = match &what {
                             Reaped::Record => (1, 0),
                             Reaped::Entries(actors) => (0, actors.len() as u64),
-                            Reaped::Siblings(_) => (0, 0),
+                            Reaped::Siblings(_) | Reaped::Expiry(()) => (0, 0),
                         };
                         let kind = OpKind::Reap { hash, what, epoch };
                         let step = ReapStep::Go { records, entries };

@@ -5,38 +5,50 @@
 use std::fmt;
 
 use byteview::ByteView;
-use serde::de::Visitor;
+use serde::de::{DeserializeOwned, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use shared::wire::NotAMessage;
-use shared::wire::protocol::{Protocol, decode_first, decode_plain, with_plain};
+use shared::wire::protocol::{Protocol, decode_first, with_plain};
 
 use super::{Record, RecordHash};
 
 /// The canonical bytes are the four fields of the first release, then each optional part that is present, behind its tag
 /// and in the order of the tags. A plain record therefore has the same bytes and hash in every release.
 const VOTES_TAG: u8 = 1;
+const TYPED_TAG: u8 = 2;
 
 impl Record {
     /// Lends the canonical bytes.
     pub(super) fn with_canonical<R>(&self, read: impl FnOnce(&[u8]) -> R) -> R {
-        let Self { clock, siblings, superseded, lww_floor, votes } = self;
+        let Self { clock, siblings, superseded, lww_floor, votes, typed } = self;
         let plain = (clock, siblings, superseded, lww_floor);
-        match votes {
-            None => with_plain(&plain, read),
-            Some(votes) => with_plain(&(plain, VOTES_TAG, votes), read),
+        match (votes, typed) {
+            (None, None) => with_plain(&plain, read),
+            (Some(votes), None) => with_plain(&(plain, VOTES_TAG, votes), read),
+            (None, Some(typed)) => with_plain(&(plain, TYPED_TAG, typed), read),
+            (Some(votes), Some(typed)) => with_plain(&(plain, VOTES_TAG, votes, TYPED_TAG, typed), read),
         }
     }
 
     /// Decodes [`Self::to_canonical_bytes`].
     pub fn from_canonical_bytes(bytes: &[u8]) -> Result<Self, NotAMessage> {
-        match decode_first(Protocol::FIRST, "record", bytes)? {
-            (plain, []) => Ok(plain),
-            (plain, [VOTES_TAG, votes @ ..]) => {
-                Ok(Self { votes: Some(decode_plain("record", votes)?), ..plain })
-            }
-            (_, rest) => Err(NotAMessage::Trailing { what: "record", bytes: rest.len() }),
+        let (mut record, mut rest): (Self, _) = decode_first(Protocol::FIRST, "record", bytes)?;
+        if let [VOTES_TAG, part @ ..] = rest {
+            (record.votes, rest) = decode_part(part)?;
+        }
+        if let [TYPED_TAG, part @ ..] = rest {
+            (record.typed, rest) = decode_part(part)?;
+        }
+        if rest.is_empty() {
+            Ok(record)
+        } else {
+            Err(NotAMessage::Trailing { what: "record", bytes: rest.len() })
         }
     }
+}
+
+fn decode_part<T: DeserializeOwned>(bytes: &[u8]) -> Result<(Option<T>, &[u8]), NotAMessage> {
+    decode_first(Protocol::FIRST, "record", bytes).map(|(part, rest)| (Some(part), rest))
 }
 
 /// [`Self::FORMAT`], a record's canonical hash (big-endian) and its canonical bytes. What came from another node may be anything.

@@ -1,5 +1,7 @@
 //! Finds the parts of a record that can be collected (rules P9, P6). `reap` decides when that is safe.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::{Content, Record, Sibling};
@@ -23,7 +25,7 @@ pub enum Garbage {
     },
     /// Entries of its clock.
     Clock,
-    /// Siblings that hide before others do: from this time on the first of them.
+    /// Siblings that hide before others do, or a typed key with a deadline: from this time on the first of them.
     Expired {
         /// When it hides.
         from: Timestamp,
@@ -33,17 +35,27 @@ pub enum Garbage {
 impl Record {
     /// What could go; a function of the record alone.
     pub fn garbage(&self) -> Option<Garbage> {
-        let first = self.passing().map(|(_, from)| from).min();
+        let first = match self.active_typed() {
+            Some(_) => self.expires(),
+            None => self.passing().map(|(_, from)| from).min(),
+        };
+        let is_long = self.clock.len() > SPARE_ENTRIES_MAX;
         match self.dead_from() {
             Some(from) if first.is_none_or(|first| first >= from) => Some(Garbage::Dead { from }),
-            _ if self.spare_entries().count() > SPARE_ENTRIES_MAX => Some(Garbage::Clock),
+            _ if is_long && self.spare_entries().count() > SPARE_ENTRIES_MAX => Some(Garbage::Clock),
             _ => first.map(|from| Garbage::Expired { from }),
         }
     }
 
     /// From when on nobody reads a value in it; `None`: one of them stays. Without any sibling there is a clock, and nothing that it
     /// could be read for.
+    ///
+    /// A typed key is dead only once its expiry is stored. Owners purge one after the other, and if the key were recreated
+    /// meanwhile, its new TTL would revive the entries of the last copy.
     pub fn dead_from(&self) -> Option<Timestamp> {
+        if self.active_typed().is_some() && (self.has_value() || self.expires().is_some()) {
+            return None;
+        }
         let hides = |sibling: &Sibling| match sibling.content {
             Content::Tombstone => Some(Timestamp(0)),
             Content::Value(_) => sibling.expires,
@@ -58,6 +70,22 @@ impl Record {
     pub fn is_purgeable(&self, wall: Timestamp) -> bool {
         self.dead_from().is_some_and(|from| from <= wall)
             && self.lww_stamp().is_none_or(|stamp| stamp.wall.0.saturating_add(STAMP_AGE_MAX_MS) < wall.0)
+    }
+
+    /// Whether tombstone collection may store the expiry of a typed key at this time. Every new write must exceed its stamp.
+    pub fn is_expiry_due(&self, wall: Timestamp) -> bool {
+        self.active_typed().is_some()
+            && self.expiry_stamp().is_some_and(|stamp| stamp.wall.0.saturating_add(STAMP_AGE_MAX_MS) < wall.0)
+    }
+
+    /// The record after its next deadline.
+    #[must_use]
+    pub fn after_expiry(&self) -> Self {
+        let mut record = self.clone();
+        if let Some(at) = self.expires() {
+            record.expire(at);
+        }
+        record
     }
 
     /// Siblings that have expired by then. A clock that has seen them keeps them from coming back.
@@ -79,18 +107,25 @@ impl Record {
         record
     }
 
-    /// The actors of the clock that own no sibling. Consensus needs its entry to count on.
+    /// The actors of the clock that own no sibling or typed entry. Consensus needs its entry to count on.
     pub fn spare_entries(&self) -> impl Iterator<Item = Actor> + '_ {
-        let owns = |actor: Actor| self.siblings.keys().any(|dot| dot.actor == actor);
-        self.clock.iter().map(|dot| dot.actor).filter(move |&actor| !owns(actor) && actor != Actor::CONSENSUS)
+        let owners = self.owning_actors();
+        let actors = self.clock.iter().map(|dot| dot.actor);
+        actors.filter(move |actor| !owners.contains(actor) && *actor != Actor::CONSENSUS)
     }
 
-    /// The record without these entries of its clock; those that own a sibling stay.
+    fn owning_actors(&self) -> BTreeSet<Actor> {
+        let mut owners = BTreeSet::new();
+        owners.extend(self.dots().map(|dot| dot.actor));
+        owners
+    }
+
+    /// The record without these entries of its clock; those that own a sibling or a typed entry stay.
     #[must_use]
     pub fn without_entries(&self, actors: &[Actor]) -> Self {
-        let mut record = self.clone();
+        let (mut record, owners) = (self.clone(), self.owning_actors());
         for &actor in actors {
-            if self.siblings.keys().all(|dot| dot.actor != actor) {
+            if !owners.contains(&actor) {
                 record.clock.forget(actor);
             }
         }

@@ -34,6 +34,7 @@ impl Record {
             self.merge_votes(votes);
             self.greater_of_same_dot(other)
         });
+        self.merge_typed(other);
         self.siblings
             .retain(|&dot, sibling| sibling.is_under_lww() || survives(dot, &other.clock, &other.siblings));
         let new = other
@@ -53,9 +54,9 @@ impl Record {
     /// Leaves out of the clock what a write has cut off. Cutting is decided once, when the write is made, and travels with it: were
     /// each replica to cut for itself, or the clock to grow back by merging, they would never be equal (riak_core #613).
     ///
-    /// Beside a tombstone nothing is left out: the clock is all that keeps the deleted from coming back (rule P6).
+    /// Beside a tombstone or a typed part nothing is left out: the clock is all that keeps the deleted from coming back (rule P6).
     pub(super) fn cut_off(&mut self) {
-        if self.siblings.values().any(|sibling| sibling.content == Content::Tombstone) {
+        if self.needs_whole_clock() {
             return;
         }
         let cut: Vec<Dot> = self.siblings.values().flat_map(|sibling| sibling.cut.iter().copied()).collect();
@@ -67,12 +68,18 @@ impl Record {
         }
     }
 
+    pub(super) fn needs_whole_clock(&self) -> bool {
+        self.typed.is_some() || self.siblings.values().any(|sibling| sibling.content == Content::Tombstone)
+    }
+
     /// Restores the record's invariants and says how many values last-writer-wins dropped.
     pub(super) fn settle(&mut self) -> u64 {
         let superseded = &self.superseded;
         self.siblings.retain(|_, sibling| sibling.is_under_lww() || !superseded.contains(sibling.request));
         self.keep_first_twin();
-        self.keep_last_writer()
+        let losses = self.keep_last_writer();
+        self.drop_reset_entries();
+        losses
     }
 
     /// The greatest (stamp, dot) wins among what was written under last-writer-wins (rule P5), if nothing that had

@@ -115,11 +115,7 @@ impl Record {
             write.past = self.past();
         }
         self.refuse_growth(&write, bounds)?;
-        if self.clock.get(minter.actor).max(write.past.clock.get(minter.actor)) > minter.minted {
-            *minter = Minter::new(fresh);
-        }
-        minter.minted += 1;
-        let dot = Dot { actor: minter.actor, counter: minter.minted };
+        let dot = minter.next(self.clock.get(minter.actor).max(write.past.clock.get(minter.actor)), fresh);
         let stamp = write.stamp.unwrap_or_else(|| self.stamp_for(&write, bounds));
         self.clock.merge(&write.past.clock);
         // Only its id keeps a write away whose entry is cut off, or which the context names without its dot.
@@ -174,11 +170,10 @@ impl Record {
     }
 
     /// Dynamo §4.4: when a clock has too many entries, the oldest go. Never the entry of a live sibling, and never while the
-    /// record has a tombstone, whose clock is all that keeps the deleted from coming back.
+    /// record has a tombstone or a typed part, where the clock is all that keeps the deleted from coming back.
     fn too_much(&self, bounds: &Bounds) -> Vec<Dot> {
         let excess = self.clock.len().saturating_sub(bounds.entries_max);
-        let deletes = |sibling: &Sibling| sibling.content == Content::Tombstone;
-        if excess == 0 || self.siblings.values().any(deletes) {
+        if excess == 0 || self.needs_whole_clock() {
             return Vec::new();
         }
         let spare: BTreeSet<Actor> = self.spare_entries().collect();
@@ -213,7 +208,8 @@ impl Record {
     /// The stamp that a last-writer-wins write has to exceed here.
     pub fn lww_stamp(&self) -> Option<Stamp> {
         let winner = self.siblings.values().find(|sibling| sibling.is_under_lww());
-        winner.map(|sibling| sibling.stamp).max(self.lww_floor.map(|(stamp, _)| stamp))
+        let others = self.lww_floor.max(self.typed.as_ref().and_then(|typed| typed.latest()));
+        winner.map(|sibling| sibling.stamp).max(others.map(|(stamp, _)| stamp))
     }
 
     /// Drops what the writer saw, and leaves word of it for replicas that hold what is not held here. Says how many request

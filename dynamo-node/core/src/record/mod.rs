@@ -12,6 +12,7 @@ mod history;
 mod merge;
 mod mint;
 mod propose;
+mod typed;
 mod votes;
 
 use std::collections::BTreeMap;
@@ -27,7 +28,7 @@ use shared::wire::protocol::DemandSince;
 
 use crate::time::Timestamp;
 use crate::version::context::Past;
-use crate::version::{Dot, Stamp, VectorClock};
+use crate::version::{Actor, Dot, Stamp, VectorClock};
 
 pub use crate::version::superseded::{SUPERSEDED_MAX, Superseded};
 pub use encoded::Encoded;
@@ -35,7 +36,12 @@ pub use garbage::{Garbage, SPARE_ENTRIES_MAX, STAMP_AGE_MAX_MS};
 pub use history::History;
 pub use merge::Losses;
 pub use mint::{Bounds, Minted, Overgrown, Write};
+pub(crate) use typed::Author;
+pub use typed::{Applied, Entry, Item, Read, Ttl, Typed, UpdateBatch};
 pub use votes::{Ballot, Motion, Proposal, Votes};
+
+/// The context of a typed key omits the entries of a longer clock that no put needs.
+const TYPED_CONTEXT_ENTRIES_MAX: usize = 64;
 
 /// What a write wrote.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -114,6 +120,9 @@ pub struct Record {
     /// The acceptor state, if the key was ever the subject of consensus (rule P17).
     #[serde(with = "DemandSince::<3>")]
     pub votes: Option<Arc<Votes>>,
+    /// The counter, set or map, if the key ever held one (rule P18).
+    #[serde(with = "DemandSince::<3>")]
+    pub typed: Option<Arc<Typed>>,
 }
 
 /// A record's canonical hash, 128 bits: what replicas compare (rule P10). Equal clocks are not enough.
@@ -153,7 +162,7 @@ impl Record {
     /// What a reader of this record has seen.
     pub fn past(&self) -> Past {
         let siblings = || self.siblings.iter();
-        Past {
+        let mut past = Past {
             clock: self.clock.clone(),
             stamp: siblings().map(|(_, sibling)| sibling.stamp).max(),
             requests: siblings().map(|(_, sibling)| sibling.request).collect(),
@@ -161,12 +170,40 @@ impl Record {
             lww: siblings()
                 .find(|(_, sibling)| sibling.is_under_lww())
                 .map(|(&dot, sibling)| (sibling.stamp, dot)),
+        };
+        if let Some(typed) = &self.typed {
+            past.lww = past.lww.max(typed.latest());
+            past.stamp = past.stamp.max(self.lww_stamp());
+            // Such a clock is never truncated, and could outgrow a context. Typed entries are replaced by their stamps.
+            if self.clock.len() > TYPED_CONTEXT_ENTRIES_MAX {
+                let is_needed =
+                    |actor| actor == Actor::CONSENSUS || siblings().any(|(dot, _)| dot.actor == actor);
+                self.clock
+                    .iter()
+                    .filter(|dot| !is_needed(dot.actor))
+                    .for_each(|dot| past.clock.forget(dot.actor));
+            }
         }
+        past
     }
 
     /// Whether a reader finds any value.
     pub fn is_visible(&self, wall: Timestamp) -> bool {
+        if self.active_typed().is_some() {
+            return self.at(wall).has_value();
+        }
         self.siblings.values().any(|sibling| sibling.is_visible(wall))
+    }
+
+    /// The dots of its siblings and typed entries.
+    pub fn dots(&self) -> impl Iterator<Item = Dot> + '_ {
+        self.siblings.keys().copied().chain(self.entries().iter().map(|entry| entry.dot))
+    }
+
+    /// Whether it holds any value, expired or not.
+    pub fn has_value(&self) -> bool {
+        !self.entries().is_empty()
+            || self.siblings.values().any(|sibling| sibling.content != Content::Tombstone)
     }
 
     /// Whether it says that the key is deleted, and nothing else. What has expired is a value all the same, since clocks may be wrong.
@@ -177,9 +214,10 @@ impl Record {
         self.lww_floor.is_none() && !self.siblings.is_empty() && self.siblings.values().all(deletes)
     }
 
-    /// How many bytes its values have together.
+    /// How many bytes its values and typed entries have together.
     pub fn value_bytes(&self) -> usize {
-        self.siblings.values().map(|sibling| sibling.content.value_bytes()).sum()
+        let typed = self.typed.as_ref().map_or(0, |typed| typed.bytes());
+        typed + self.siblings.values().map(|sibling| sibling.content.value_bytes()).sum::<usize>()
     }
 
     /// The same including a pending proposal: about what it takes in a message.
@@ -196,6 +234,9 @@ impl Record {
     pub fn broken_invariant(&self) -> Option<&'static str> {
         if !self.siblings.keys().all(|&dot| self.clock.contains(dot)) {
             return Some("a sibling's dot is not in the clock");
+        }
+        if let Some(broken) = self.typed.as_ref().and_then(|typed| typed.broken_invariant(&self.clock)) {
+            return Some(broken);
         }
         let side_by_side = || self.siblings.values().filter(|sibling| !sibling.is_under_lww());
         if side_by_side().any(|sibling| self.superseded.contains(sibling.request)) {

@@ -1,4 +1,4 @@
-//! The changes that a proposer makes to a record (rule P17).
+//! The changes that an update makes to the siblings of a record (rule P17).
 
 use shared::map::ConflictPolicy;
 
@@ -8,21 +8,30 @@ use crate::version::superseded::NAMELESS;
 use crate::version::{Actor, Dot, Stamp};
 
 impl Record {
-    /// Replaces all siblings. The new one's stamp is its time, and is adjusted to rank above them.
-    pub(crate) fn replace_all(&mut self, actor: Actor, epoch: u64, mut sibling: Sibling) {
+    /// The dot of a proposal's next write. The epoch keeps counters rising across a purge.
+    pub(crate) fn next_dot(&self, actor: Actor, epoch: u64) -> Dot {
+        Dot { actor, counter: self.clock.get(actor).saturating_add(1).max(epoch.saturating_mul(1 << 32)) }
+    }
+
+    /// Replaces all siblings and typed entries. The new one's stamp is its time, and is adjusted to rank above them.
+    pub(crate) fn replace_all(&mut self, dot: Dot, mut sibling: Sibling) {
         let at = sibling.stamp.wall;
         if sibling.policy == ConflictPolicy::Lww {
             sibling.stamp = self.rank_for(&sibling);
         }
-        // The epoch keeps counters rising across a purge.
-        let counter = self.clock.get(actor).saturating_add(1).max(epoch.saturating_mul(1 << 32));
-        self.remove_siblings(|_| true);
-        self.clock.insert(Dot { actor, counter }, at);
-        self.siblings.insert(Dot { actor, counter }, sibling);
+        match self.typed.as_ref().and_then(|typed| typed.latest()) {
+            Some(latest) => self.reset_to(latest),
+            None => self.remove_siblings(|_| true),
+        }
+        self.clock.insert(dot, at);
+        self.siblings.insert(dot, sibling);
     }
 
     /// Removes expired siblings for good, so that a slower clock cannot revive them. Returns whether there were any.
     pub(crate) fn remove_expired(&mut self, wall: Timestamp) -> bool {
+        if self.active_typed().is_some() {
+            return self.expire(wall);
+        }
         let has_expired = self.siblings.values().any(|sibling| sibling.is_expired(wall));
         if has_expired {
             self.remove_siblings(|sibling| sibling.is_expired(wall));
@@ -41,7 +50,7 @@ impl Record {
         }
     }
 
-    fn remove_siblings(&mut self, is_removed: impl Fn(&Sibling) -> bool) {
+    pub(super) fn remove_siblings(&mut self, is_removed: impl Fn(&Sibling) -> bool) {
         let generation = self.superseded.next_generation();
         for (dot, sibling) in self.siblings.extract_if(.., |_, sibling| is_removed(sibling)) {
             // Only a plain write can have a duplicate under another dot (rule P3).

@@ -144,11 +144,11 @@ fn add(cx: &mut Context<'_>, step: &mut ScanStep, chunk: ScanChunk) -> Token {
                     Arc::make_mut(record).votes = None;
                 }
                 step.live += usize::from(record.is_visible(cx.now.wall));
-                if step.asked.detail == ScanDetail::Values {
-                    value_bytes += record.value_bytes();
-                } else {
+                if step.asked.detail != ScanDetail::Values {
                     empty_values(record);
                 }
+                // Typed entries are always sent, since merging needs their names.
+                value_bytes += record.value_bytes();
             }
             None if entry.hint_stamped.is_none() => cx.damaged.push(entry.row.clone()),
             // Hinted handoff repairs hints.

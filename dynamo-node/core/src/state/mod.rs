@@ -15,7 +15,7 @@ use std::net::SocketAddr;
 use serde::{Deserialize, Serialize};
 use shared::id::{BucketId, ClusterId, Name, NodeId};
 use shared::level::Durability;
-use shared::map::{Bucket, ClusterMap, SIBLINGS_MAX};
+use shared::map::{Bucket, ClusterMap, ConflictPolicy, SIBLINGS_MAX};
 use shared::quorum::Quorum;
 use shared::token::{PartitionId, Partitions};
 use shared::wire::access::{AccessToken, SecretHash};
@@ -247,6 +247,17 @@ impl ClusterState {
     /// Whether all operations on a bucket go through consensus. This never changes while it exists.
     pub fn is_linearizable(&self, bucket: BucketId) -> bool {
         self.options_of(bucket).linearizable
+    }
+
+    /// Whether updates can merge in a bucket (rule P18): it is last-writer-wins, and not linearizable.
+    pub fn is_convergent(&self, bucket: BucketId) -> bool {
+        self.buckets.get(&bucket).is_some_and(|bucket| bucket.conflict_policy == ConflictPolicy::Lww)
+            && !self.is_linearizable(bucket)
+    }
+
+    /// Whether a bucket can hold sets and maps: any put in it replaces the key.
+    pub fn allows_collections(&self, bucket: BucketId) -> bool {
+        self.is_convergent(bucket) || self.is_linearizable(bucket)
     }
 
     /// Whether a node cannot keep anything for long: it leaves, or its joining is being taken back. As long as partitions are its own it

@@ -114,7 +114,7 @@ pub fn answer<S: StoreView + ?Sized>(query: &Query, store: &S) -> Result<Found, 
 fn is_known<S: StoreView + ?Sized>(store: &S, row: &Row, aside: &QuarantineEntry) -> bool {
     let Some(record) = &aside.record else { return false };
     let Ok(Some(held)) = store.object(row) else { return false };
-    record.siblings.keys().all(|&dot| held.clock.contains(dot))
+    record.dots().all(|dot| held.clock.contains(dot))
 }
 
 /// Whether a row of the conflict index has more than one sibling that has not expired. Only where the index of what could go says that
@@ -141,6 +141,9 @@ fn reapable(record: &Record, wall: Timestamp) -> Option<Reaped> {
     match garbage {
         Garbage::Dead { .. } => None,
         Garbage::Clock => Some(Reaped::Entries(record.spare_entries().collect())),
+        Garbage::Expired { .. } if record.active_typed().is_some() => {
+            record.is_expiry_due(wall).then_some(Reaped::Expiry(()))
+        }
         Garbage::Expired { from } => (from <= wall).then(|| Reaped::Siblings(record.expired(wall))),
     }
 }

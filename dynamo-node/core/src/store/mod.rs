@@ -8,6 +8,7 @@
 
 mod answer;
 pub mod change;
+mod coordinate;
 pub mod epoch;
 mod found;
 pub mod memory;

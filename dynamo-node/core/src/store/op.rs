@@ -4,17 +4,21 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use shared::error::Failure;
 use shared::id::NodeId;
 use shared::level::Durability;
 use shared::token::PartitionId;
+use shared::wire::protocol::MessageSince;
+use shared::wire::update::{Update, Updated};
 
 use super::change::{Change, leaf_of, leaf_share};
+use super::coordinate::Coordinate;
 use super::epoch::{Place, admit};
 pub use super::removal::mend_leaf;
 use super::removal::{drop_object, reap, sum_of_leaf};
 use super::types::{StoreFailure, TokenRange};
-use super::view::{HintBody, StoreView, joined, with_hints};
-use crate::record::{Bounds, Encoded, Losses, Minted, Motion, Overgrown, Record, RecordHash, Write};
+use super::view::{HintBody, StoreView, joined};
+use crate::record::{Bounds, Encoded, Losses, Motion, Record, RecordHash, UpdateBatch, Write};
 use crate::row::Row;
 use crate::version::actor::Minter;
 use crate::version::{Actor, Dot, Stamp};
@@ -50,6 +54,17 @@ pub enum OpKind {
         absent: Vec<NodeId>,
         /// How far the record may grow.
         bounds: Bounds,
+    },
+    /// The same for convergent updates (rule P18).
+    Update {
+        /// The updates, and what was read for them.
+        batch: Box<UpdateBatch>,
+        /// As in [`Self::Coordinate`].
+        fresh: Actor,
+        /// As in [`Self::Coordinate`].
+        as_owner: bool,
+        /// Owners known to be absent.
+        absent: Vec<NodeId>,
     },
     /// Merge a record into the object: this node is an owner.
     Merge {
@@ -132,6 +147,10 @@ impl OpKind {
     pub fn value_bytes(&self) -> usize {
         match self {
             Self::Coordinate { write, .. } => write.content.value_bytes(),
+            Self::Update { batch, .. } => {
+                let read = batch.read.as_ref().map_or(0, |(record, _)| record.payload_bytes());
+                read + batch.updates.iter().map(Update::value_bytes).sum::<usize>()
+            }
             Self::Merge { record, .. }
             | Self::Refill { record, .. }
             | Self::Keep { body: HintBody::Full(record), .. } => record.payload_bytes(),
@@ -156,6 +175,8 @@ pub enum Reaped {
     Entries(Vec<Actor>),
     /// These siblings, which have expired beside others that have not.
     Siblings(Vec<Dot>),
+    /// What expires at the next deadline of a typed key.
+    Expiry(#[serde(with = "MessageSince::<3>")] ()),
 }
 
 impl Reaped {
@@ -191,6 +212,8 @@ pub struct Effected {
     pub removed: bool,
     /// The last-writer-wins stamp here, if it exceeds that of the record that was merged or kept.
     pub outranked_by: Option<Stamp>,
+    /// The results of an [`OpKind::Update`].
+    pub updated: Vec<Result<Updated, Failure>>,
 }
 
 impl Effected {
@@ -206,6 +229,7 @@ impl Effected {
             stamped: 0,
             removed: false,
             outranked_by: None,
+            updated: Vec::new(),
         }
     }
 }
@@ -236,8 +260,15 @@ fn run_kind<S: StoreView + ?Sized>(op: LaneOp, store: &S, minters: &mut Minters)
     let place = |is_owner| Place { partition, arc, is_owner };
     match kind {
         OpKind::Coordinate { write, fresh, as_owner, absent, bounds } => {
-            let coordinate_as = Coordinate { write: *write, fresh, as_owner, absent, bounds };
-            coordinate(store, minters, &row, partition, coordinate_as)
+            Coordinate { row: &row, partition, fresh, as_owner, absent }.put(store, minters, *write, &bounds)
+        }
+        OpKind::Update { batch, fresh, as_owner, absent } => {
+            let raised = match batch.read {
+                Some((_, stamped)) => admit(store, place(as_owner), stamped)?,
+                None => None,
+            };
+            let coordinate = Coordinate { row: &row, partition, fresh, as_owner, absent };
+            with(raised, coordinate.update(store, minters, &batch))
         }
         OpKind::Merge { record, stamped } => {
             let raised = admit(store, place(true), stamped)?;
@@ -282,50 +313,6 @@ fn with(raised: Option<Change>, done: Done) -> Done {
 }
 
 pub(super) type Done = Result<(Effected, Vec<Change>), StoreFailure>;
-
-struct Coordinate {
-    write: Write,
-    fresh: Actor,
-    as_owner: bool,
-    absent: Vec<NodeId>,
-    bounds: Bounds,
-}
-
-fn coordinate<S: StoreView + ?Sized>(
-    store: &S,
-    minters: &mut Minters,
-    row: &Row,
-    partition: PartitionId,
-    Coordinate { write, fresh, as_owner, absent, bounds }: Coordinate,
-) -> Done {
-    let object = store.object(row)?;
-    let mut record = with_hints(store, row, object.clone())?.unwrap_or_default();
-    let mut minter = minters.get(&partition).copied().unwrap_or(Minter::new(fresh));
-    let minted = Arc::make_mut(&mut record).mint(write, &mut minter, fresh, &bounds);
-    let minted = minted.map_err(|overgrown| match overgrown {
-        Overgrown::Siblings(siblings) => StoreFailure::Overgrown { siblings, bytes: 0, is_too_large: false },
-        Overgrown::Bytes(bytes) => StoreFailure::Overgrown { siblings: 0, bytes, is_too_large: true },
-    })?;
-    let mut changes = Vec::new();
-    minters.insert(partition, minter);
-    let mut encoded = None;
-    if as_owner {
-        put_object(store, row, object.as_ref(), &record, None, &mut changes)?;
-        if let Some(Change::Object { encoded: stored, .. }) = changes.last() {
-            encoded = Some(stored.clone());
-        }
-        for owner in absent {
-            put_hint(store, row, owner, HintBody::Mark, &mut changes)?;
-        }
-    } else if let Some(&owner) = absent.first() {
-        put_hint(store, row, owner, HintBody::Full(Arc::clone(&record)), &mut changes)?;
-    }
-    let (minted, losses) = match minted {
-        Minted::Fresh { dot, losses } => (Some(dot), losses),
-        Minted::Duplicate => (None, Losses::default()),
-    };
-    Ok((Effected { minted, encoded, losses, ..Effected::holding(Some(record)) }, changes))
-}
 
 /// `encoded` is that of `record`.
 fn merge<S: StoreView + ?Sized>(
@@ -528,7 +515,7 @@ fn unfit(row: &Row, why: &dyn std::fmt::Display) -> StoreFailure {
 }
 
 /// Writes a hint unless it is what is there.
-fn put_hint<S: StoreView + ?Sized>(
+pub(super) fn put_hint<S: StoreView + ?Sized>(
     store: &S,
     row: &Row,
     owner: NodeId,

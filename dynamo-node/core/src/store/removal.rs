@@ -35,6 +35,7 @@ pub(super) fn reap<S: StoreView + ?Sized>(
         Reaped::Entries(actors) => {
             Some(trim(store, row, before, before.without_entries(&actors), &mut changes)?)
         }
+        Reaped::Expiry(()) => Some(trim(store, row, before, before.after_expiry(), &mut changes)?),
         Reaped::Siblings(dots) => {
             Some(trim(store, row, before, before.without_siblings(&dots), &mut changes)?)
         }

@@ -38,6 +38,6 @@ fn grows(before: &Record, after: &Record) -> bool {
 }
 
 fn values(record: &Record) -> BTreeSet<Dot> {
-    let is_value = |content: &Content| matches!(content, Content::Value(_));
-    record.siblings.iter().filter(|(_, sibling)| is_value(&sibling.content)).map(|(&dot, _)| dot).collect()
+    let values = record.siblings.iter().filter(|(_, sibling)| sibling.content != Content::Tombstone);
+    values.map(|(&dot, _)| dot).chain(record.entries().iter().map(|entry| entry.dot)).collect()
 }

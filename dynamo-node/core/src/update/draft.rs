@@ -1,23 +1,27 @@
-//! The meaning of each operation.
+//! The meaning of the operations on any key and on strings.
 
 use bytes::Bytes;
 use shared::key::Value;
 use shared::wire::update::{Contents, Expiry, Operation, OperationError, Output, SetCondition};
 
-use super::{Environment, Write, number};
+use super::{Change, Environment, number};
 
 /// A key with the uncommitted changes of the operations so far.
 #[derive(Debug, Clone)]
 pub struct Draft {
-    contents: Contents,
-    environment: Environment,
-    is_changed: bool,
+    pub(super) change: Change,
+    pub(super) environment: Environment,
+    pub(super) is_changed: bool,
+    /// The size of the collection, so that no operation has to add it up.
+    pub(super) collection_bytes: usize,
 }
 
 impl Draft {
     /// Before the first operation.
     pub fn new(contents: Contents, environment: Environment) -> Self {
-        Self { contents, environment, is_changed: false }
+        let collection_bytes = collection_bytes(&contents);
+        let change = Change { before: contents.data_type(), contents, ..Change::default() };
+        Self { change, environment, is_changed: false, collection_bytes }
     }
 
     /// The time at which all operations run, in milliseconds since 1970.
@@ -32,22 +36,27 @@ impl Draft {
 
     /// The size of what the key holds.
     pub fn value_bytes(&self) -> usize {
-        if let Contents::Value(value, _) = &self.contents { value.len() } else { 0 }
+        if let Contents::Value(value, _) = &self.change.contents {
+            value.len()
+        } else {
+            self.collection_bytes
+        }
     }
 
     /// What commits the changes, if there are any.
-    pub fn into_write(self) -> Option<Write> {
-        self.is_changed.then_some(match self.contents {
-            Contents::Value(value, expires_ms) => Write { value: Some(value), expires_ms },
-            _ => Write { value: None, expires_ms: None },
-        })
+    pub fn into_change(self) -> Option<Change> {
+        self.is_changed.then_some(self.change)
     }
 
     /// Runs one operation. An error leaves the draft unchanged.
     pub fn apply(&mut self, operation: &Operation) -> Result<Output, OperationError> {
-        let exists = self.contents != Contents::Absent;
-        match (operation, self.contents.clone()) {
+        if let Some(outcome) = self.apply_to_collection(operation) {
+            return outcome;
+        }
+        let exists = self.change.contents != Contents::Absent;
+        match (operation, &self.change.contents) {
             (Operation::Exists, _) => Ok(Output::Flag(exists)),
+            (Operation::Type, contents) => Ok(contents.data_type().map_or(Output::Absent, Output::Type)),
             (Operation::Delete, _) => {
                 self.delete();
                 Ok(Output::Flag(exists))
@@ -58,11 +67,30 @@ impl Draft {
             (Operation::Set { condition: SetCondition::Absent, returns_old: false, .. }, _) if exists => {
                 Ok(Output::Flag(false))
             }
-            (_, Contents::Absent) => self.apply_to_string(operation, None, None),
-            (_, Contents::Value(value, expires_ms)) => {
-                self.apply_to_string(operation, Some(value), expires_ms)
+            (_, Contents::Siblings(count)) => Err(OperationError::Siblings(*count)),
+            (Operation::GetExpiry, contents) if exists => Ok(Output::Expires(contents.expires_ms())),
+            (Operation::GetExpiry, _) => Ok(Output::Absent),
+            (Operation::Expire(expiry, condition), contents) => {
+                let holds = exists && condition.holds(contents.expires_ms(), self.deadline(*expiry));
+                if holds {
+                    self.set_expiry(*expiry);
+                }
+                Ok(Output::Flag(holds))
             }
-            (_, Contents::Siblings(count)) => Err(OperationError::Siblings(count)),
+            (
+                Operation::Set {
+                    value,
+                    expiry,
+                    condition: SetCondition::Always | SetCondition::Present,
+                    returns_old: false,
+                },
+                Contents::Collection(..),
+            ) => self.store(value.clone(), *expiry).map(|()| Output::Flag(true)),
+            (_, Contents::Collection(collection, _)) => {
+                Err(OperationError::WrongType(collection.data_type()))
+            }
+            (_, Contents::Absent) => self.apply_to_string(operation, None),
+            (_, Contents::Value(value, _)) => self.apply_to_string(operation, Some(value.clone())),
             _ => Err(OperationError::Unsupported),
         }
     }
@@ -71,18 +99,16 @@ impl Draft {
         &mut self,
         operation: &Operation,
         old: Option<Value>,
-        expires_ms: Option<u64>,
     ) -> Result<Output, OperationError> {
         let bytes = old.as_ref().map(Value::as_bytes).unwrap_or_default();
         let digits = if old.is_some() { bytes } else { b"0" };
         Ok(match operation {
             Operation::Get => old.map_or(Output::Absent, Output::Value),
-            Operation::Length => length(bytes),
+            Operation::Length => count(bytes.len()),
             // A copy, so that a short result does not keep the whole value in memory.
             Operation::GetRange(first, last) => {
                 Output::Value(Value(Bytes::copy_from_slice(range(bytes, *first, *last))))
             }
-            Operation::GetExpiry => old.map_or(Output::Absent, |_| Output::Expires(expires_ms)),
             Operation::Set { value, expiry, condition, returns_old } => {
                 let holds = condition.holds(old.as_ref());
                 if holds {
@@ -90,20 +116,16 @@ impl Draft {
                 }
                 if *returns_old { old.map_or(Output::Absent, Output::Value) } else { Output::Flag(holds) }
             }
-            Operation::Expire(expiry, condition) => match old {
-                Some(old) if condition.holds(expires_ms, self.deadline(*expiry)) => {
-                    self.replace(old, Some(*expiry));
-                    Output::Flag(true)
-                }
-                _ => Output::Flag(false),
-            },
             Operation::GetAndExpire(expiry) => old.map_or(Output::Absent, |old| {
-                self.replace(old.clone(), Some(*expiry));
+                self.set_expiry(*expiry);
                 Output::Value(old)
             }),
             Operation::Increment(by) => {
                 let sum = number::integer(digits)?.checked_add(*by).ok_or(OperationError::Overflow)?;
+                let was_reset = self.change.is_reset;
                 self.store(sum.to_string().into(), None)?;
+                self.change.is_reset = was_reset;
+                *self.change.increment.get_or_insert(0) += i128::from(*by);
                 Output::Integer(sum)
             }
             Operation::IncrementFloat(by) => {
@@ -112,7 +134,7 @@ impl Draft {
                 Output::Value(sum)
             }
             Operation::Append(part) => self.overwrite(bytes, bytes.len() as u64, part)?,
-            Operation::SetRange(_, part) if part.is_empty() => length(bytes),
+            Operation::SetRange(_, part) if part.is_empty() => count(bytes.len()),
             Operation::SetRange(offset, part) => self.overwrite(bytes, *offset, part)?,
             _ => return Err(OperationError::Unsupported),
         })
@@ -125,7 +147,7 @@ impl Draft {
         new.resize(end - part.len(), 0);
         new.extend_from_slice(part.as_bytes());
         new.extend_from_slice(old.get(end..).unwrap_or_default());
-        let output = length(&new);
+        let output = count(new.len());
         self.store(new.into(), None).map(|()| output)
     }
 
@@ -134,37 +156,54 @@ impl Draft {
         usize::try_from(bytes).ok().filter(|_| bytes <= max).ok_or(OperationError::TooLong { bytes, max })
     }
 
+    /// Without an `expiry` an existing key keeps its own, even if this clock has passed it.
     fn store(&mut self, value: Value, expiry: Option<Expiry>) -> Result<(), OperationError> {
         self.checked_size(value.len() as u64)?;
-        self.replace(value, expiry);
+        let expires_ms = match &self.change.contents {
+            Contents::Absent => self.deadline(Expiry::BucketDefault),
+            contents => contents.expires_ms(),
+        };
+        match expiry.map(|expiry| self.deadline(expiry)) {
+            Some(Some(at_ms)) if at_ms <= self.now_ms() => self.delete(),
+            deadline => self.reset(Contents::Value(value, deadline.unwrap_or(expires_ms))),
+        }
         Ok(())
     }
 
-    /// Without an `expiry` an existing value keeps its own, even if this clock has passed it.
-    fn replace(&mut self, value: Value, expiry: Option<Expiry>) {
-        let expires_ms = match (expiry, &self.contents) {
-            (None, Contents::Value(_, expires_ms)) => *expires_ms,
-            _ => match self.deadline(expiry.unwrap_or(Expiry::BucketDefault)) {
-                Some(at_ms) if at_ms <= self.now_ms() => return self.delete(),
-                deadline => deadline,
-            },
-        };
-        (self.contents, self.is_changed) = (Contents::Value(value, expires_ms), true);
+    /// A time in the past deletes.
+    pub(super) fn set_expiry(&mut self, expiry: Expiry) {
+        match (self.deadline(expiry), &mut self.change.contents) {
+            (Some(at_ms), _) if at_ms <= self.environment.now_ms => self.delete(),
+            (deadline, Contents::Value(_, expires_ms) | Contents::Collection(_, expires_ms)) => {
+                (*expires_ms, self.is_changed) = (deadline, true);
+            }
+            _ => {}
+        }
     }
 
-    fn delete(&mut self) {
-        self.is_changed |= self.contents != Contents::Absent;
-        self.contents = Contents::Absent;
+    pub(super) fn delete(&mut self) {
+        if self.change.contents != Contents::Absent {
+            self.reset(Contents::Absent);
+        }
     }
 
-    fn deadline(&self, expiry: Expiry) -> Option<u64> {
+    pub(super) fn reset(&mut self, contents: Contents) {
+        self.collection_bytes = collection_bytes(&contents);
+        (self.change.contents, self.change.is_reset, self.is_changed) = (contents, true, true);
+    }
+
+    pub(super) fn deadline(&self, expiry: Expiry) -> Option<u64> {
         let default = Expiry::from_time_to_live_ms(self.environment.default_ttl_ms);
         if expiry == Expiry::BucketDefault { default } else { expiry }.at_ms(self.now_ms())
     }
 }
 
-fn length(bytes: &[u8]) -> Output {
-    Output::Integer(i64::try_from(bytes.len()).unwrap_or(i64::MAX))
+fn collection_bytes(contents: &Contents) -> usize {
+    if let Contents::Collection(collection, _) = contents { collection.bytes() } else { 0 }
+}
+
+pub(super) fn count(count: usize) -> Output {
+    Output::Integer(i64::try_from(count).unwrap_or(i64::MAX))
 }
 
 fn range(bytes: &[u8], first: i64, last: i64) -> &[u8] {

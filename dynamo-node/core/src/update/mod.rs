@@ -1,13 +1,17 @@
-//! What an update does to a key. The proposer and the gateway both evaluate operations here.
+//! What an update does to a key. The proposer, the store and the gateway all evaluate operations here.
 
+mod change;
+mod collection;
 mod draft;
-mod number;
+pub(crate) mod number;
 
+pub use change::Change;
 pub use draft::Draft;
 use shared::error::Failure;
-use shared::key::Value;
 use shared::wire::client::Sibling;
-use shared::wire::update::{Contents, OPERATIONS_MAX, Operation, Output, Update, Updated, Version};
+use shared::wire::update::{
+    Contents, OPERATIONS_MAX, Operation, OperationError, Output, Update, Updated, Version,
+};
 
 use crate::state::ClusterState;
 
@@ -23,15 +27,8 @@ pub struct Environment {
     pub default_ttl_ms: Option<u64>,
     /// The bucket's limit for one value.
     pub value_bytes_max: u64,
-}
-
-/// The version that replaces all siblings of the key.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Write {
-    /// `None` deletes.
-    pub value: Option<Value>,
-    /// In milliseconds since 1970.
-    pub expires_ms: Option<u64>,
+    /// See [`ClusterState::allows_collections`].
+    pub allows_collections: bool,
 }
 
 /// The effect of an update.
@@ -40,13 +37,13 @@ pub struct Evaluation {
     /// The reply. The proposer adds the context, and after a write the new version.
     pub updated: Updated,
     /// What to write, if anything.
-    pub write: Option<Write>,
+    pub change: Option<Change>,
 }
 
 /// Rejects updates while a member may not understand them.
 pub fn check_enabled(state: &ClusterState) -> Result<(), Failure> {
-    let reason = "conditional writes are disabled until the cluster's upgrade is finished; nothing was \
-                  written: upgrade every node, then run `dynamo-ctl upgrade finish`";
+    let reason = "conditional writes are disabled until the cluster's upgrade is finished, and so are counters, \
+                  sets and maps; nothing was written: upgrade every node, then run `dynamo-ctl upgrade finish`";
     if state.has_consensus() { Ok(()) } else { Err(Failure::Refused { reason: reason.to_owned() }) }
 }
 
@@ -77,23 +74,43 @@ pub fn evaluate(
     let mut updated = Updated::new(is_applied, version, environment.now_ms);
     if !is_applied || update.operations.is_empty() {
         updated.contents = update.returns_contents.then_some(contents);
-        return Ok(Evaluation { updated, write: None });
+        return Ok(Evaluation { updated, change: None });
     }
-    let (mut draft, mut returned) = (Draft::new(contents, environment), 0);
-    for operation in &update.operations {
-        let result = draft.apply(operation);
-        if let Ok(Output::Value(value)) = &result {
-            // The first value may date from a higher limit.
-            if returned > 0 {
-                fits(returned + value.len(), environment.value_bytes_max + EXTRA_BYTES_MAX)?;
-            }
-            returned += value.len();
-        }
-        updated.results.push(result);
+    let mut draft = Draft::new(contents, environment);
+    run(update, &mut draft, &mut updated)?;
+    Ok(Evaluation { updated, change: draft.into_change() })
+}
+
+/// Runs a convergent update after others on the same draft.
+pub fn evaluate_next(update: &Update, draft: &mut Draft) -> Result<Updated, Failure> {
+    let mut updated = Updated::new(true, Version::unknown(), draft.now_ms());
+    run(update, draft, &mut updated).map(|()| updated)
+}
+
+/// An error leaves the draft unchanged.
+fn run(update: &Update, draft: &mut Draft, updated: &mut Updated) -> Result<(), Failure> {
+    // An operation that fails changes nothing, so a single one needs no copy.
+    let before = (update.operations.len() > 1).then(|| draft.clone());
+    let was_changed = std::mem::take(&mut draft.is_changed);
+    updated.results = update.operations.iter().map(|operation| draft.apply(operation)).collect();
+    updated.is_written = draft.is_changed;
+    draft.is_changed |= was_changed;
+    let result = check_results(&updated.results, draft.environment.value_bytes_max);
+    let is_undone =
+        result.is_err() || (update.is_all_or_nothing && updated.results.iter().any(Result::is_err));
+    if let Some(before) = before.filter(|_| is_undone) {
+        (*draft, updated.is_written) = (before, false);
     }
-    let write = draft.into_write();
-    updated.is_written = write.is_some();
-    Ok(Evaluation { updated, write })
+    result
+}
+
+/// One result may be larger, as it may date from a higher limit or a merge. Fields that are asked for repeatedly may not.
+fn check_results(results: &[Result<Output, OperationError>], value_bytes_max: u64) -> Result<(), Failure> {
+    let outputs = || results.iter().flatten().filter(|output| output.value_bytes() > 0);
+    if outputs().count() == 1 && !outputs().any(|output| matches!(output, Output::Values(_))) {
+        return Ok(());
+    }
+    fits(outputs().map(Output::value_bytes).sum(), value_bytes_max + EXTRA_BYTES_MAX)
 }
 
 fn fits(bytes: usize, max: u64) -> Result<(), Failure> {

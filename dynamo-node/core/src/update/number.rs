@@ -12,15 +12,18 @@ fn parse<T: FromStr>(bytes: &[u8]) -> Option<T> {
 }
 
 /// Only the canonical form counts: no plus sign, spaces or leading zeros.
-pub(super) fn integer(bytes: &[u8]) -> Result<i64, OperationError> {
+pub(crate) fn integer(bytes: &[u8]) -> Result<i64, OperationError> {
     parse(bytes)
         .filter(|number: &i64| number.to_string().as_bytes() == bytes)
         .ok_or(OperationError::NotAnInteger)
 }
 
+pub(super) fn float(bytes: &[u8]) -> Result<f64, OperationError> {
+    parse(bytes).filter(|number: &f64| !number.is_nan()).ok_or(OperationError::NotAFloat)
+}
+
 /// Rounds to the decimals of the operands, so that 0.1 + 0.2 is 0.3, as with the wider floats of Redis.
 pub(super) fn add_floats(left: &[u8], right: &[u8]) -> Result<String, OperationError> {
-    let float = |bytes| parse(bytes).filter(|number: &f64| !number.is_nan()).ok_or(OperationError::NotAFloat);
     let (left, right) = (float(left)?, float(right)?);
     let decimals = |number: f64| number.to_string().split_once('.').map_or(0, |(_, decimals)| decimals.len());
     let rounded = format!("{:.*}", decimals(left).max(decimals(right)).min(DECIMALS_MAX), left + right);

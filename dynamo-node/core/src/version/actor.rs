@@ -9,6 +9,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use shared::id::NodeId;
 
+use super::Dot;
+
 /// One per node, start and partition: 16 bits that tell its node, and 48 random ones.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Actor(pub u64);
@@ -61,5 +63,14 @@ impl Minter {
     /// An actor that has not minted.
     pub fn new(actor: Actor) -> Self {
         Self { actor, minted: 0 }
+    }
+
+    /// The next dot. If more of this actor was `seen` than it has minted, its past was lost, and `fresh` replaces it.
+    pub(crate) fn next(&mut self, seen: u64, fresh: Actor) -> Dot {
+        if seen > self.minted {
+            *self = Self::new(fresh);
+        }
+        self.minted += 1;
+        Dot { actor: self.actor, counter: self.minted }
     }
 }

@@ -33,7 +33,7 @@ fn cluster(nodes: u64, n: u8) -> Fixture {
     Fixture::configured(nodes, Quorum::new(n, n / 2 + 1, n / 2 + 1).unwrap(), config)
 }
 
-fn with_bucket(policy: ConflictPolicy, linearizable: bool) -> Fixture {
+pub(crate) fn with_bucket(policy: ConflictPolicy, linearizable: bool) -> Fixture {
     let (mut fixture, mut options) = (cluster(4, 3), BucketOptionsPatch::default());
     options.linearizable = Some(linearizable);
     let patch = BucketPatch { conflict_policy: Some(policy), ..BucketPatch::default() }.into();
@@ -56,7 +56,7 @@ fn update(fixture: &Fixture, operation: Operation) -> Update {
     Update::new(fixture.bucket(), fixture.row(KEY).key().clone(), vec![operation])
 }
 
-fn updated(result: Result<Answer, Failure>) -> Result<Updated, Failure> {
+pub(crate) fn updated(result: Result<Answer, Failure>) -> Result<Updated, Failure> {
     result.map(|answer| match answer {
         Answer::Updated(updated) => updated,
         other => panic!("{other:?}"),

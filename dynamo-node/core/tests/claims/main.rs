@@ -27,4 +27,5 @@ mod starts;
 mod streaming;
 mod trace;
 mod twins;
+mod types;
 mod upgrades;

@@ -139,6 +139,10 @@ impl<'de> Deserializer<'de> for &mut Drawing {
         visitor.visit_u64(self.number(1))
     }
 
+    fn deserialize_i128<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Unread> {
+        visitor.visit_i128(i128::from(self.number(0).cast_signed()) << if self.is_wild() { 64 } else { 0 })
+    }
+
     fn deserialize_u128<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Unread> {
         let high = if self.is_wild() { u128::from(self.draw()) << 64 } else { 0 };
         visitor.visit_u128(high | u128::from(self.number(0)))
@@ -176,7 +180,7 @@ impl<'de> Deserializer<'de> for &mut Drawing {
         false
     }
 
-    forward_to_deserialize_any! { i8 i16 i32 i128 f32 char identifier ignored_any }
+    forward_to_deserialize_any! { i8 i16 i32 f32 char identifier ignored_any }
 
     fn deserialize_any<V: Visitor<'de>>(self, _: V) -> Result<V::Value, Unread> {
         Err(de::Error::custom("a form that no message has had so far"))

@@ -250,6 +250,7 @@ impl<'de> Deserializer<'de> for Reading<'_> {
         deserialize_u64 visit_u64 "u64" 1;
         deserialize_u128 visit_u128 "u128" 0;
         deserialize_i64 visit_i64 "i64" 0;
+        deserialize_i128 visit_i128 "i128" 0;
         deserialize_f64 visit_f64 "f64" 0.0;
         deserialize_str visit_str "text" "a";
         deserialize_string visit_str "text" "a";
@@ -261,7 +262,7 @@ impl<'de> Deserializer<'de> for Reading<'_> {
         false
     }
 
-    forward_to_deserialize_any! { i8 i16 i32 i128 f32 char identifier ignored_any }
+    forward_to_deserialize_any! { i8 i16 i32 f32 char identifier ignored_any }
 
     fn deserialize_any<V: Visitor<'de>>(self, _: V) -> Result<V::Value, Unread> {
         Err(Unread("a form that no message has had so far".to_owned()))

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use dynamo_core::record::{Content, Record};
+use dynamo_core::record::Record;
 use dynamo_core::row::Row;
 use shared::id::BucketId;
 use shared::token::{PartitionId, Partitions, Token};
@@ -13,11 +13,11 @@ pub(crate) type ByBucket = BTreeMap<BucketId, Usage>;
 
 /// What a record counts for. It ignores the time, so that a removal subtracts what the write added.
 pub(crate) fn usage_of(row: &Row, record: &Record) -> Usage {
-    if record.siblings.values().all(|sibling| sibling.content == Content::Tombstone) {
+    if !record.has_value() {
         return Usage::default();
     }
     let bytes = row.key().as_bytes().len() + record.value_bytes();
-    Usage::new(1, bytes as u64, record.dead_from().is_some().into())
+    Usage::new(1, bytes as u64, record.expires().is_some().into())
 }
 
 /// The counters of one store shard.

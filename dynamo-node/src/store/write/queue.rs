@@ -86,7 +86,8 @@ impl TaskQueue {
                 are_writes = false;
                 break;
             };
-            mints |= matches!(op.kind, OpKind::Coordinate { .. } | OpKind::Vote { .. });
+            mints |=
+                matches!(op.kind, OpKind::Coordinate { .. } | OpKind::Update { .. } | OpKind::Vote { .. });
             value_bytes += op.kind.value_bytes();
         }
         let mut waiting = self.waiting();

@@ -255,16 +255,16 @@ fn admit(mut op: LaneOp, view: &ShardView<'_>) -> Result<Admitted, StoreFailure>
     }
     let Some(reason) = state.hint_refusal() else { return Ok(Admitted::Op(op)) };
     match &mut op.kind {
-        OpKind::Keep { body: HintBody::Full(_), .. } | OpKind::Coordinate { as_owner: false, .. } => {
-            Err(StoreFailure::Full(reason))
-        }
+        OpKind::Keep { body: HintBody::Full(_), .. }
+        | OpKind::Coordinate { as_owner: false, .. }
+        | OpKind::Update { as_owner: false, .. } => Err(StoreFailure::Full(reason)),
         OpKind::Keep { body: HintBody::Mark, .. } => {
             state.counters.marks_skipped.fetch_add(1, Relaxed);
             let stamped = view.epoch(op.partition).raised;
             let record = view.object(&op.row)?;
             Ok(Admitted::Skipped(Effected { stamped, ..Effected::holding(record) }))
         }
-        OpKind::Coordinate { absent, .. } => {
+        OpKind::Coordinate { absent, .. } | OpKind::Update { absent, .. } => {
             state.counters.marks_skipped.fetch_add(absent.len() as u64, Relaxed);
             absent.clear();
             Ok(Admitted::Op(op))

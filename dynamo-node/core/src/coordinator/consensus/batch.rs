@@ -6,20 +6,19 @@ use shared::error::Failure;
 use shared::level::Durability;
 use shared::map::ConflictPolicy;
 use shared::wire::client::Written;
-use shared::wire::conflict::Circumstances;
 use shared::wire::rpc::Answer;
-use shared::wire::update::{Update, Version};
+use shared::wire::update::{Contents, Update, Version};
 
 use super::poll::Findings;
 use super::waiter::{Evaluated, Task, Waiter};
 use super::{needed, unknown};
 use crate::context::Context;
-use crate::coordinator::get::{got_of, siblings_of};
-use crate::record::{Ballot, Content, Encoded, History, Proposal, Record, Sibling, Write};
+use crate::coordinator::reading::{Reader, got_of, siblings_of};
+use crate::record::{Author, Ballot, Content, Encoded, History, Proposal, Record, Write};
 use crate::row::Row;
 use crate::time::Timestamp;
-use crate::update::{self, Environment};
-use crate::version::{Actor, Stamp, context};
+use crate::update::{self, Change};
+use crate::version::{Actor, context};
 use crate::view::View;
 
 /// The next state of a key.
@@ -84,8 +83,11 @@ impl<'a> Draft<'a> {
             _ if waiter.may_have_written() && (may_be_purged || self.history.may_omit(cx.me.node)) => {
                 Err(unknown(self.view))
             }
-            Task::Get => got_of(cx, self.view, &self.row, &self.record, self.earliest, needed(self.view))
-                .map(|got| (Answer::Got(got), false)),
+            Task::Get => {
+                let reader = Reader { wall: self.earliest, reads_collections: waiter.reads_collections };
+                got_of(cx, self.view, &self.row, &self.record, reader, needed(self.view))
+                    .map(|got| (Answer::Got(got), false))
+            }
             Task::Put(write) => self.put(cx, waiter, write),
             Task::Update(update) => self.update(cx, waiter, update),
         };
@@ -99,16 +101,13 @@ impl<'a> Draft<'a> {
         update: &Update,
     ) -> Result<(Answer, bool), Failure> {
         let siblings = siblings_of(self.view, &self.record, self.earliest);
-        let update::Evaluation { mut updated, write } =
-            update::evaluate(update, &siblings, environment(waiter, self.latest))?;
-        let writes = write.is_some();
-        if let Some(update::Write { value, expires_ms }) = write {
-            self.write(
-                cx,
-                waiter,
-                value.map_or(Content::Tombstone, Content::Value),
-                expires_ms.map(Timestamp),
-            );
+        let update::Evaluation { mut updated, change } =
+            update::evaluate(update, &siblings, waiter.environment(self.view, &self.row, self.latest))?;
+        let writes = change.is_some();
+        if let Some(mut change) = change {
+            change.is_reset |= self.is_plain_string(&change);
+            self.record.apply(change, self.author(cx, waiter));
+            self.written();
             updated.version = Version::of_siblings(&siblings_of(self.view, &self.record, self.earliest));
         }
         updated.context = self.context();
@@ -152,29 +151,39 @@ impl<'a> Draft<'a> {
         self.history.add_put(write.request, Timestamp(waiter.named.sent_ms), self.earliest);
         self.is_changed = true;
         if !is_stale {
-            let expires = ttl_ms(waiter).map(|ttl_ms| Timestamp(self.latest.0.saturating_add(ttl_ms)));
-            self.write(cx, waiter, write.content.clone(), if is_backdated { write.expires } else { expires });
+            let expires = waiter.ttl_ms().map(|ttl_ms| Timestamp(self.latest.0.saturating_add(ttl_ms)));
+            let expires = if is_backdated { write.expires } else { expires };
+            let author = self.author(cx, waiter);
+            self.record.replace_all(author.dot, author.sibling(write.content.clone(), expires));
+            self.written();
         }
         Ok(())
     }
 
-    fn write(&mut self, cx: &Context<'_>, waiter: &Waiter, content: Content, expires: Option<Timestamp>) {
-        // Without plain writes the dots order all versions, and no clock has a say.
-        let is_linearizable = self.view.state().is_linearizable(self.row.bucket());
-        let sibling = Sibling {
-            request: waiter.named.id,
-            stamp: Stamp::at(waiter.backdated_ms().map_or(self.latest, Timestamp)),
-            expires,
-            policy: if is_linearizable { ConflictPolicy::Siblings } else { waiter.settings.policy },
-            circumstances: Circumstances::default(),
-            cut: Vec::new(),
-            content,
-        };
-        let is_borrowed =
-            |actor: &Actor| cx.config.flaws.partition_actor && actor.tag() == Actor::tag_of(cx.me.node);
+    /// Whether a string is simply written again. Where convergent increments can be concurrent, that would drop them.
+    fn is_plain_string(&self, change: &Change) -> bool {
+        let is_typed = change.increment.is_some() || self.record.active_typed().is_some();
+        matches!(change.contents, Contents::Value(..))
+            && !(is_typed && self.view.state().is_convergent(self.row.bucket()))
+    }
+
+    fn author(&self, cx: &Context<'_>, waiter: &Waiter) -> Author {
+        let flaws = cx.config.flaws;
+        let is_borrowed = |actor: &Actor| flaws.partition_actor && actor.tag() == Actor::tag_of(cx.me.node);
         let actor =
             self.record.clock.iter().map(|dot| dot.actor).find(is_borrowed).unwrap_or(Actor::CONSENSUS);
-        self.record.replace_all(actor, self.stamped, sibling);
+        // Without plain writes the dots order all versions, and no clock has a say.
+        let is_linearizable = self.view.state().is_linearizable(self.row.bucket());
+        Author {
+            dot: self.record.next_dot(actor, self.stamped),
+            request: waiter.named.id,
+            wall: waiter.backdated_ms().map_or(self.latest, Timestamp),
+            policy: if is_linearizable { ConflictPolicy::Siblings } else { waiter.settings.policy },
+            flaws,
+        }
+    }
+
+    fn written(&mut self) {
         self.record.remove_expired(self.earliest);
         self.is_changed = true;
     }
@@ -185,21 +194,20 @@ impl<'a> Draft<'a> {
 }
 
 /// Whether a batch would change this record. Only a prediction, since other owners may hold more.
-pub(super) fn would_write(cx: &Context<'_>, view: View<'_>, batch: &[Waiter], record: &Record) -> bool {
+pub(super) fn would_write(
+    cx: &Context<'_>,
+    view: View<'_>,
+    row: &Row,
+    batch: &[Waiter],
+    record: &Record,
+) -> bool {
     let siblings = siblings_of(view, record, cx.cluster_time);
     batch.iter().any(|waiter| match &waiter.task {
         Task::Get => false,
         Task::Put(_) => true,
-        Task::Update(update) => update::evaluate(update, &siblings, environment(waiter, cx.cluster_time))
-            .is_ok_and(|evaluation| evaluation.write.is_some()),
+        Task::Update(update) => {
+            update::evaluate(update, &siblings, waiter.environment(view, row, cx.cluster_time))
+                .is_ok_and(|evaluation| evaluation.change.is_some())
+        }
     })
-}
-
-fn environment(waiter: &Waiter, now: Timestamp) -> Environment {
-    let default_ttl_ms = ttl_ms(waiter);
-    Environment { now_ms: now.0, default_ttl_ms, value_bytes_max: waiter.settings.value_bytes_max }
-}
-
-fn ttl_ms(waiter: &Waiter) -> Option<u64> {
-    waiter.settings.time_to_live_ms.filter(|&ttl_ms| ttl_ms > 0)
 }

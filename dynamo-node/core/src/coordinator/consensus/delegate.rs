@@ -1,4 +1,4 @@
-//! Forwards an update to its proposer. After silence it is never resent, because the first copy may still be applied.
+//! Forwards an update to its coordinator. After silence it is never resent, because the first copy may still be applied.
 //!
 //! So an owner is probed first, and one that has just died costs a delay instead of an unknown outcome.
 
@@ -8,7 +8,7 @@ use shared::error::{Failure, Outcome};
 use shared::id::NodeId;
 use shared::wire::rpc::{Answer, Request, Response};
 
-use super::{unavailable, unknown};
+use super::{convergent, unavailable, unknown};
 use crate::context::{Caller, Context};
 use crate::coordinator::{Event, Step};
 use crate::ids::OpId;
@@ -23,6 +23,8 @@ pub(in crate::coordinator) struct Delegate {
     caller: Caller,
     row: Row,
     request: Request,
+    /// Any live node will do, also one that may not vote.
+    is_convergent: bool,
     untried: VecDeque<NodeId>,
     /// Owners whose response to a probe is awaited.
     probed: Vec<NodeId>,
@@ -35,6 +37,7 @@ pub(in crate::coordinator) struct Delegate {
 
 impl Delegate {
     pub(super) fn new(
+        view: View<'_>,
         caller: Caller,
         row: Row,
         request: Request,
@@ -45,6 +48,7 @@ impl Delegate {
         Self {
             caller,
             row,
+            is_convergent: convergent(view, &request.verb).is_some(),
             request,
             untried,
             probed,
@@ -76,9 +80,10 @@ impl Delegate {
             _ if cx.now.monotonic >= self.deadline => self.give_up(cx, view),
             (Event::Voted { from, reply }, None) if self.probed.contains(&from) => {
                 self.probed.retain(|&node| node != from);
-                match reply.vote {
-                    KeyVote::Granted { .. } => self.send(cx, op, from),
-                    _ => self.ask_next(cx, view, op, false),
+                if self.is_convergent || matches!(reply.vote, KeyVote::Granted { .. }) {
+                    self.send(cx, op, from)
+                } else {
+                    self.ask_next(cx, view, op, false)
                 }
             }
             (Event::Unreachable { node }, None) if self.probed.contains(&node) => {

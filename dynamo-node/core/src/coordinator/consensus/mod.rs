@@ -1,16 +1,20 @@
-//! Per-key consensus (rule P17), for updates and for all requests in a linearizable bucket.
+//! Updates, and all requests in a linearizable bucket. They run by per-key consensus (rule P17) or converge (rule P18).
+//!
+//! The two kinds take turns on a key, so that neither misses the other's writes while one node coordinates both.
 //!
 //! | module | purpose |
 //! |---|---|
-//! | `delegate`, `duplicates` | bring an update to its proposer at most once |
-//! | `waiter`, `trace` | one request at the proposer |
-//! | `proposer` | the queue and the rounds of one key |
+//! | `delegate`, `duplicates` | bring an update to its coordinator at most once |
+//! | `waiter`, `trace` | one request at that coordinator |
+//! | `converge` | a round of convergent updates |
+//! | `proposer` | the consensus rounds of one key |
 //! | `poll` | the votes of one phase |
 //! | `batch` | evaluates requests into a proposal |
 //!
 //! The acceptor is `replica::acceptor`, and its state is `record::Votes`.
 
 mod batch;
+mod converge;
 mod delegate;
 mod duplicates;
 mod poll;
@@ -18,15 +22,17 @@ mod proposer;
 mod trace;
 mod waiter;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use shared::error::Failure;
 use shared::id::NodeId;
 use shared::wire::rpc::{Request, Verb};
+use shared::wire::update::Convergent;
 
-use super::forward::Forward;
+use super::forward::{Forward, minting_fallbacks};
 use super::operation::{Operation, deadline_of};
-use super::{Coordinator, Entry, Event, refuse};
+use super::settings::Settings;
+use super::{Coordinator, Entry, Event, Step, refuse};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::input::key_of;
@@ -34,18 +40,23 @@ use crate::row::Row;
 use crate::time::Instant;
 use crate::view::View;
 
+pub(super) use converge::Converge;
 pub(super) use delegate::Delegate;
 use duplicates::Duplicates;
 pub(super) use proposer::Proposer;
 pub(super) use waiter::Waiter;
 
+/// The most requests in one round.
+const BATCH_MAX: usize = 128;
+
 /// An owner that responded this recently gets updates without a probe.
 const ALIVE_FOR_MS: u64 = 20;
 
-/// What the proposers of one shard share.
+/// What the rounds of one shard share.
 #[derive(Debug, Default)]
 pub(super) struct Consensus {
-    proposers: BTreeMap<Row, OpId>,
+    /// The operation that has a key's turn, and queues its other requests.
+    turns: BTreeMap<Row, OpId>,
     /// The requests in their queues.
     pub(super) waiting: usize,
     duplicates: Duplicates,
@@ -54,20 +65,29 @@ pub(super) struct Consensus {
 }
 
 impl Consensus {
-    pub(super) fn proposer_of(&self, row: &Row) -> Option<OpId> {
-        self.proposers.get(row).copied()
+    pub(super) fn turn_of(&self, row: &Row) -> Option<OpId> {
+        self.turns.get(row).copied()
+    }
+
+    /// A turn goes on under another id.
+    pub(super) fn continues(&mut self, row: &Row, op: OpId) {
+        if let Some(turn) = self.turns.get_mut(row) {
+            *turn = op;
+        }
     }
 
     /// An operation has ended.
     pub(super) fn forget(&mut self, operation: &Operation) {
-        if let Operation::Propose(proposer) = operation {
-            self.proposers.remove(proposer.row());
-            self.waiting = self.waiting.saturating_sub(proposer.waiting());
-        }
+        match operation {
+            Operation::Propose(proposer) => self.turns.remove(proposer.row()),
+            Operation::Converge(round) => self.turns.remove(round.row()),
+            _ => return,
+        };
+        self.waiting = self.waiting.saturating_sub(operation.waiting());
     }
 }
 
-/// The row of a request that needs consensus. A read that repairs a corrupt row does not.
+/// The row of a request that takes turns. A read that repairs a corrupt row does not.
 pub(super) fn row_of(view: View<'_>, caller: Caller, verb: &Verb) -> Option<Row> {
     let (bucket, key) = key_of(verb).filter(|_| caller != Caller::Nobody)?;
     (is_update(verb) || view.state().is_linearizable(bucket)).then(|| Row::new(bucket, key.clone()))
@@ -75,6 +95,12 @@ pub(super) fn row_of(view: View<'_>, caller: Caller, verb: &Verb) -> Option<Row>
 
 fn is_update(verb: &Verb) -> bool {
     matches!(verb, Verb::Update(_) | Verb::TraceUpdate(_))
+}
+
+/// The quorums of an update that runs without consensus.
+fn convergent(view: View<'_>, verb: &Verb) -> Option<Convergent> {
+    let (Verb::Update(update) | Verb::TraceUpdate(update)) = verb else { return None };
+    update.convergent.filter(|_| update.may_converge() && view.state().is_convergent(update.bucket))
 }
 
 /// The size of a majority of a key's owners.
@@ -90,12 +116,25 @@ fn unknown(view: View<'_>) -> Failure {
     Failure::OutcomeUnknown { needed: needed(view), reached: 0 }
 }
 
-/// The owners that could propose. All nodes prefer the same one, which avoids duels.
-fn candidates(view: View<'_>, row: &Row, is_relayed: bool) -> Vec<NodeId> {
-    let members = view.members;
-    let is_fit =
-        |&node: &NodeId| if node == members.me { view.may_propose(row) } else { members.is_not_down(node) };
-    let mut owners: Vec<NodeId> = view.placed(row).readers().iter().copied().filter(is_fit).collect();
+/// The nodes that could coordinate a request. All nodes prefer the same one, which avoids duels.
+fn candidates(view: View<'_>, row: &Row, verb: &Verb, is_relayed: bool) -> Vec<NodeId> {
+    let (members, readers, convergent) = (view.members, view.placed(row).readers(), convergent(view, verb));
+    let is_sloppy = |quorums: Convergent| {
+        Settings::of(view.state(), row.bucket(), quorums.into()).is_ok_and(|settings| !settings.strict)
+    };
+    let is_fit = |&node: &NodeId| {
+        if node == members.me {
+            convergent.is_some() || view.may_propose(row)
+        } else {
+            members.is_not_down(node)
+        }
+    };
+    let mut owners: Vec<NodeId> =
+        if !readers.iter().any(|&owner| members.is_up(owner)) && convergent.is_some_and(is_sloppy) {
+            minting_fallbacks(view, &view.preference_list(row))
+        } else {
+            readers.iter().copied().filter(is_fit).collect()
+        };
     owners.sort_by_key(|&node| {
         (is_relayed && node == members.me, !members.is_up(node), members.is_draining(node))
     });
@@ -122,7 +161,7 @@ impl Coordinator {
             && view.state().has_consensus()
             && view.state().buckets.contains_key(&row.bucket())
         {
-            let owners = candidates(view, &row, is_relayed);
+            let owners = candidates(view, &row, &request.verb, is_relayed);
             if owners.first().is_some_and(|&first| first != cx.me.node) {
                 return self.forward_to(cx, view, caller, (row, request), owners);
             }
@@ -141,15 +180,41 @@ impl Coordinator {
     }
 
     fn enqueue(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row, waiter: Waiter) {
-        let op = *self.consensus.proposers.entry(row).or_insert_with_key(|row| {
-            let op = cx.ids.operation();
-            let proposer = Box::new(Proposer::new(op, row.clone()));
-            let mut entry = Entry::new(op, Operation::Propose(proposer));
-            entry.rounds.begin(cx);
-            self.operations.insert(op.number(), entry);
-            op
-        });
-        self.happen(cx, view, op, Event::Submitted(Box::new(waiter)));
+        match self.consensus.turn_of(&row) {
+            Some(op) => self.happen(cx, view, op, Event::Submitted(Box::new(waiter))),
+            None => self.begin_turn(cx, view, row, [waiter].into()),
+        }
+    }
+
+    /// The oldest request decides which kind has the turn.
+    fn begin_turn(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row, waiters: VecDeque<Waiter>) {
+        let Some(&Waiter { is_convergent, settings, .. }) = waiters.front() else { return };
+        let op = cx.ids.operation();
+        self.consensus.turns.insert(row.clone(), op);
+        self.consensus.waiting += waiters.len();
+        let operation = if is_convergent {
+            Operation::Converge(Box::new(Converge::new(row, settings, waiters)))
+        } else {
+            Operation::Propose(Box::new(Proposer::new(op, row, waiters)))
+        };
+        let mut entry = Entry::new(op, operation);
+        entry.rounds.begin(cx);
+        self.operations.insert(op.number(), entry);
+        self.happen(cx, view, op, Event::Woken);
+    }
+
+    /// An operation is done. If it had a key's turn, that passes to the requests that still wait.
+    pub(super) fn end_turn(&mut self, cx: &mut Context<'_>, view: View<'_>, entry: Entry) {
+        self.consensus.forget(&entry.operation);
+        let (row, (waiters, write)) = match entry.operation {
+            Operation::Propose(proposer) => (proposer.row().clone(), (proposer.into_queue(), None)),
+            Operation::Converge(round) => (round.row().clone(), round.into_rest()),
+            _ => return,
+        };
+        if let Some((put, wake)) = write {
+            self.keep(cx, view, Entry::new(entry.op, Operation::Put(put)), Step::Wait(wake));
+        }
+        self.begin_turn(cx, view, row, waiters);
     }
 
     fn forward_to(
@@ -164,7 +229,7 @@ impl Coordinator {
         let (step, operation) = if is_update(&request.verb) && !cx.config.flaws.resends_after_silence {
             let responded = owners.first().and_then(|first| self.consensus.responded.get(first));
             let is_alive = responded.is_some_and(|&at| cx.now.monotonic.since_ms(at) < ALIVE_FOR_MS);
-            let mut delegate = Box::new(Delegate::new(caller, row, request, owners, deadline));
+            let mut delegate = Box::new(Delegate::new(view, caller, row, request, owners, deadline));
             (delegate.ask_next(cx, view, op, is_alive), Operation::Delegate(delegate))
         } else {
             let mut forward = Box::new(Forward::new(cx, caller, &request, owners, deadline));

@@ -12,7 +12,7 @@ use shared::wire::conditional::{RoundPhase, RoundStep};
 use super::batch::{Draft, would_write};
 use super::poll::{Poll, Status};
 use super::waiter::{Evaluated, Waiter};
-use super::{needed, trace, unavailable};
+use super::{BATCH_MAX, needed, trace, unavailable};
 use crate::context::Context;
 use crate::coordinator::{Event, Step};
 use crate::ids::OpId;
@@ -23,9 +23,6 @@ use crate::row::Row;
 use crate::store::{HintBody, OpKind};
 use crate::time::Instant;
 use crate::view::View;
-
-/// The most requests in one round.
-const BATCH_MAX: usize = 128;
 
 /// Bounds on the duration of a phase, as the unit of backoff, in microseconds.
 const PHASE_US_MIN: u64 = 1_000;
@@ -46,7 +43,7 @@ enum State {
     Polling(Box<Poll>),
 }
 
-/// The proposer of one key. It exists while it has requests.
+/// The proposer of one key. It exists until it has no request, or a convergent one is next.
 #[derive(Debug)]
 pub(in crate::coordinator) struct Proposer {
     op: OpId,
@@ -73,16 +70,17 @@ pub(in crate::coordinator) struct Proposer {
 }
 
 impl Proposer {
-    pub(super) fn new(op: OpId, row: Row) -> Self {
+    pub(super) fn new(op: OpId, row: Row, queue: VecDeque<Waiter>) -> Self {
+        let deadline = queue.iter().map(|waiter| waiter.deadline).min().unwrap_or(Instant(u64::MAX));
         Self {
             op,
             row,
             state: State::Idle,
             batch: Vec::new(),
-            queue: VecDeque::new(),
+            queue,
             held: Vec::new(),
             held_until: Instant(u64::MAX),
-            deadline: Instant(u64::MAX),
+            deadline,
             serial: 0,
             highest: Ballot::default(),
             stamped: 0,
@@ -95,6 +93,11 @@ impl Proposer {
 
     pub(super) fn row(&self) -> &Row {
         &self.row
+    }
+
+    /// The requests that still wait after its turn.
+    pub(super) fn into_queue(self) -> VecDeque<Waiter> {
+        self.queue
     }
 
     /// The number of its requests.
@@ -151,7 +154,7 @@ impl Proposer {
 
     /// Takes every step that needs no further response.
     fn advance(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Step {
-        while self.waiting() > 0 {
+        while !self.batch.is_empty() || self.queue.front().is_some_and(|next| !next.is_convergent) {
             self.state = match std::mem::take(&mut self.state) {
                 State::Paused(until) if cx.now.monotonic < until => {
                     self.state = State::Paused(until);
@@ -177,8 +180,11 @@ impl Proposer {
 
     /// Requests join only here, so that everything they see was read after they arrived.
     fn begin(&mut self, cx: &mut Context<'_>, view: View<'_>) -> State {
-        let joining = self.queue.len().min(BATCH_MAX.saturating_sub(self.batch.len()));
-        self.batch.extend(self.queue.drain(..joining));
+        let mut skipped = Vec::new();
+        while let Some(waiter) = self.queue.pop_front_if(|_| self.batch.len() < BATCH_MAX) {
+            if waiter.is_convergent { skipped.push(waiter) } else { self.batch.push(waiter) }
+        }
+        skipped.into_iter().rev().for_each(|waiter| self.queue.push_front(waiter));
         self.basis = self.basis_in(view);
         let failure = if view.is_retired(&self.row) {
             Failure::UnknownBucket
@@ -280,7 +286,7 @@ impl Proposer {
             return self.prepare(cx, view);
         }
         if !poll.is_released {
-            if !self.still_leads(cx, &record) && would_write(cx, view, &self.batch, &record) {
+            if !self.still_leads(cx, &record) && would_write(cx, view, &self.row, &self.batch, &record) {
                 return self.prepare(cx, view);
             }
             (poll.is_released, poll.request.known) = (true, Some(record.hash()));

@@ -7,7 +7,6 @@ use shared::wire::conditional::{RoundEvent, RoundPhase, RoundStep, UpdateTrace};
 use shared::wire::rpc::Answer;
 use shared::wire::trace::{Trace, TraceEvent, TraceStep, TracedAnswer};
 
-use super::needed;
 use super::waiter::{Task, Waiter};
 use crate::context::Context;
 use crate::coordinator::trace::EVENTS_MAX;
@@ -35,6 +34,23 @@ pub(super) fn note(
     }
 }
 
+/// Adds what the read or the write of a convergent round has traced.
+pub(super) fn note_steps(cx: &Context<'_>, batch: &mut [Waiter], phase: RoundPhase, events: Vec<TraceEvent>) {
+    for TraceEvent { node, step, .. } in events {
+        let step = match step {
+            TraceStep::Asked { .. } => RoundStep::Sent,
+            TraceStep::Answered { counts: true, .. } | TraceStep::Stored { counts: true, .. } => {
+                RoundStep::Acknowledged
+            }
+            TraceStep::Answered { note: Some(reason), .. } | TraceStep::Failed { reason } => {
+                RoundStep::Failed(reason)
+            }
+            _ => continue,
+        };
+        note(cx, batch, node, phase, || step.clone());
+    }
+}
+
 pub(super) fn step_of(view: View<'_>, vote: &KeyVote) -> RoundStep {
     RoundStep::Failed(match vote {
         KeyVote::Applied(_) | KeyVote::Granted { .. } => return RoundStep::Acknowledged,
@@ -54,14 +70,14 @@ pub(super) fn answer(
     cx: &mut Context<'_>,
     view: View<'_>,
     row: &Row,
-    task: &Task,
+    (task, needed): (&Task, u8),
     events: Vec<RoundEvent>,
     result: Result<Answer, Failure>,
 ) -> Answer {
     if let Err(failure) = &result {
         cx.count_failure(failure);
     }
-    let (coordinator, owners, needed) = (cx.me.node, view.placed(row).holders().to_vec(), needed(view));
+    let (coordinator, owners) = (cx.me.node, view.placed(row).holders().to_vec());
     let of_update = |result, events| {
         let mut trace = Box::new(UpdateTrace::new(coordinator, owners.clone(), needed, result));
         trace.events = events;

@@ -1,4 +1,4 @@
-//! One request at its proposer, from its checks to its response.
+//! One request at its coordinator, from its checks to its response.
 
 use shared::error::{Failure, Outcome};
 use shared::id::RequestId;
@@ -6,9 +6,9 @@ use shared::wire::client::Get;
 use shared::wire::conditional::RoundEvent;
 use shared::wire::rpc::{Answer, Request, Stamping, Verb};
 use shared::wire::trace::Traced;
-use shared::wire::update::Update;
+use shared::wire::update::{Operation, Update};
 
-use super::trace;
+use super::{convergent, needed, trace};
 use crate::context::{Caller, Context};
 use crate::coordinator::intake::{Named, check_length, write_of};
 use crate::coordinator::settings::{Own, Settings};
@@ -16,8 +16,8 @@ use crate::coordinator::stopwatch::Stopwatch;
 use crate::measure::{Decision, Kind, Measure};
 use crate::record::{Ballot, Write};
 use crate::row::Row;
-use crate::time::Instant;
-use crate::update;
+use crate::time::{Instant, Timestamp};
+use crate::update::{self, Environment};
 use crate::view::View;
 
 /// A request ends up to this much early, so that its client still learns that nothing was written.
@@ -48,6 +48,12 @@ pub(in crate::coordinator) struct Waiter {
     pub(super) deadline: Instant,
     /// The proposals that contain it. Another proposer may complete any of them.
     pub(super) attempts: Vec<(Ballot, Evaluated)>,
+    /// Whether it runs without consensus.
+    pub(super) is_convergent: bool,
+    /// Its place in the convergent batch that the store is applying, and then its result.
+    pub(super) slot: Option<usize>,
+    pub(super) applied: Option<Evaluated>,
+    pub(super) reads_collections: bool,
     pub(super) was_queued: bool,
     pub(super) retries: u32,
     /// `None` unless it is traced.
@@ -66,7 +72,8 @@ impl Waiter {
     ) -> Result<Self, Failure> {
         let state = view.state();
         update::check_enabled(state)?;
-        let mut settings = Settings::of(state, row.bucket(), Own::default())?;
+        let quorums = convergent(view, &request.verb);
+        let mut settings = Settings::of(state, row.bucket(), quorums.map(Own::from).unwrap_or_default())?;
         let named = Named { id: request.id, sent_ms: request.sent_ms, stamping: request.options.stamping };
         let events = matches!(request.verb, Verb::Trace(_) | Verb::TraceUpdate(_)).then(Vec::new);
         let (task, kind) = match request.verb {
@@ -100,6 +107,10 @@ impl Waiter {
             settings,
             deadline,
             attempts,
+            is_convergent: quorums.is_some(),
+            slot: None,
+            applied: None,
+            reads_collections: request.options.reads_collections,
             was_queued: false,
             retries: 0,
             events,
@@ -125,8 +136,35 @@ impl Waiter {
             && matches!(&self.task, Task::Update(update) if !update.preconditions.is_empty())
     }
 
+    pub(super) fn update(&self) -> Option<&Update> {
+        if let Task::Update(update) = &self.task { Some(update) } else { None }
+    }
+
+    /// Whether a convergent update fails if its read does. A removal would miss earlier additions, which then return.
+    pub(super) fn needs_read(&self) -> bool {
+        let has = |kind: fn(&Operation) -> bool| {
+            self.update().is_some_and(|update| update.operations.iter().any(kind))
+        };
+        self.settings.strict || has(Operation::is_removal) || !has(Operation::is_addition)
+    }
+
+    /// The TTL of a value that names none.
+    pub(super) fn ttl_ms(&self) -> Option<u64> {
+        self.settings.time_to_live_ms.filter(|&ttl_ms| ttl_ms > 0)
+    }
+
+    pub(super) fn environment(&self, view: View<'_>, row: &Row, now: Timestamp) -> Environment {
+        Environment {
+            now_ms: now.0,
+            default_ttl_ms: self.ttl_ms(),
+            value_bytes_max: self.settings.value_bytes_max,
+            allows_collections: view.state().allows_collections(row.bucket()),
+        }
+    }
+
     pub(super) fn may_have_written(&self) -> bool {
-        self.attempts.iter().any(|(_, evaluated)| evaluated.writes)
+        let mut evaluated = self.attempts.iter().map(|(_, evaluated)| evaluated).chain(&self.applied);
+        self.slot.is_some() || evaluated.any(|evaluated| evaluated.writes)
     }
 
     /// Its caller, and what to tell it if `failure` ends it.
@@ -149,8 +187,9 @@ impl Waiter {
             return;
         }
         self.measure(cx, row, &evaluated);
+        let needed = if self.is_convergent { self.settings.quorum.w() } else { needed(view) };
         let result = match self.events {
-            Some(events) => Ok(trace::answer(cx, view, row, &self.task, events, evaluated.result)),
+            Some(events) => Ok(trace::answer(cx, view, row, (&self.task, needed), events, evaluated.result)),
             None => evaluated.result,
         };
         cx.answer(self.caller, view.state().version, result);
@@ -174,6 +213,9 @@ impl Waiter {
             _ => 0,
         };
         self.stopwatch.answered(cx, row, bytes, evaluated.result.as_ref());
+        if self.is_convergent {
+            return;
+        }
         let after_us = cx.now.monotonic.0.saturating_sub(self.stopwatch.began.0);
         cx.measure(Measure::Conditional {
             decision,

@@ -16,13 +16,13 @@ use shared::token::{PartitionId, Token};
 use shared::wire::client::KEYS_PAGE_MAX;
 use shared::wire::rpc::{Answer, Verb};
 
-use super::get::got_of;
+use super::reading::{Reader, got_of};
 use super::settings::{Own, Settings};
 use super::{Charge, Event, Step};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::store::TokenRange;
-use crate::time::{Instant, Timestamp};
+use crate::time::Instant;
 use crate::view::View;
 use merge::{Hints, Merged};
 use page::{Form, Page};
@@ -60,7 +60,7 @@ pub(super) struct Scan {
     hints_until: Option<Token>,
     /// The members that a round has done without.
     unheard: BTreeSet<NodeId>,
-    reads_at: Timestamp,
+    reader: Reader,
     began: Instant,
     round_began: Instant,
     resend_at: Instant,
@@ -77,8 +77,7 @@ impl Scan {
         charge: &Charge,
         verb: Verb,
     ) -> Result<(Box<Self>, Step), Failure> {
-        let (Charge { caller, deadline, reads_at, .. }, state, now) =
-            (charge, view.state(), cx.now.monotonic);
+        let (Charge { caller, deadline, reader, .. }, state, now) = (charge, view.state(), cx.now.monotonic);
         let page = Page::new(state.partitions, verb)?;
         legacy::check(cx, view, page.form)?;
         let (mut r, mut spare) = (1, usize::MAX);
@@ -91,7 +90,7 @@ impl Scan {
         let has_fallbacks = state.members.len() > usize::from(state.quorum.n()) || !state.left.is_empty();
         let mut scan = Box::new(Self {
             caller: *caller,
-            round: Round::new(op, page.rest.clone(), *reads_at),
+            round: Round::new(op, page.rest.clone(), reader.wall),
             r,
             spare: if page.rest.r == Some(1) || page.form.is_legacy() { usize::MAX } else { spare },
             is_local,
@@ -101,7 +100,7 @@ impl Scan {
             hints_until: (is_local || !has_fallbacks).then_some(page.rest.last),
             unheard: BTreeSet::new(),
             page,
-            reads_at: *reads_at,
+            reader: *reader,
             began: now,
             round_began: now,
             resend_at: now,
@@ -153,7 +152,7 @@ impl Scan {
         scan.first = self.page.range_of(partition).first;
         if let Some(hints_until) = self.hints_until.filter(|&until| until >= scan.first) {
             scan.last = hints_until;
-            self.round = Round::new(op, scan, self.reads_at);
+            self.round = Round::new(op, scan, self.reader.wall);
             for &partition in self.page.ahead.iter().take(self.window) {
                 self.round.want_objects(view, partition, self.is_local.then_some(cx.me.node));
                 // Reading on would be wasted: the page ends without a quorum, and older releases list one partition at a time.
@@ -173,7 +172,7 @@ impl Scan {
             if self.hints_until.is_some() {
                 scan.limit = KEYS_PAGE_MAX;
             }
-            self.round = Round::new(op, scan, self.reads_at);
+            self.round = Round::new(op, scan, self.reader.wall);
             self.round.want_hints(cx, view);
         }
         match self.page.form {
@@ -281,7 +280,7 @@ impl Scan {
             }
             let replicas = u8::try_from(merged.counted.len()).unwrap_or(u8::MAX);
             for (row, versions) in &merged.rows {
-                let verdict = merged.is_live(versions, needed, self.reads_at);
+                let verdict = merged.is_live(versions, needed, self.reader.wall);
                 let is_live = match verdict {
                     Ok(is_live) => is_live,
                     // No other owner can repair it. The rest stays within reach, and reading this key reports the corruption.
@@ -300,8 +299,8 @@ impl Scan {
                         self.wants_all_values = true;
                         return Ok(());
                     }
-                    let got = record
-                        .and_then(|record| got_of(cx, view, row, &record, self.reads_at, replicas).ok());
+                    let got =
+                        record.and_then(|record| got_of(cx, view, row, &record, self.reader, replicas).ok());
                     self.page.pass_record(row, got);
                 } else {
                     self.page.pass_row(row, is_live);

@@ -30,7 +30,7 @@ fn chain(policy: ConflictPolicy, values: impl IntoIterator<Item = u8>) -> Record
                 Content::Value(Value(vec![value].into()))
             },
         };
-        record.replace_all(Actor::CONSENSUS, 0, sibling);
+        record.replace_all(record.next_dot(Actor::CONSENSUS, 0), sibling);
     }
     record
 }

@@ -1,0 +1,289 @@
+//! One round of convergent updates on a key: a quorum read, then one write for the whole batch (rule P18).
+//!
+//! Requests that arrive meanwhile wait for the next round, so a hot key costs one read and one sync per batch.
+
+use std::collections::VecDeque;
+
+use shared::error::Failure;
+use shared::wire::conditional::{RoundPhase, RoundStep};
+use shared::wire::rpc::Answer;
+use shared::wire::update::Updated;
+
+use super::waiter::{Evaluated, Waiter};
+use super::{BATCH_MAX, trace};
+use crate::context::Context;
+use crate::coordinator::get::Get;
+use crate::coordinator::put::Put;
+use crate::coordinator::settings::Settings;
+use crate::coordinator::{Event, Step};
+use crate::ids::OpId;
+use crate::record::{Read, UpdateBatch};
+use crate::row::Row;
+use crate::store::{Effected, Outcome, StoreFailure};
+use crate::time::Instant;
+use crate::view::View;
+
+#[derive(Debug)]
+enum Phase {
+    Idle,
+    Read(Box<Get>),
+    Write(Box<Put>),
+}
+
+/// A round, and the requests that wait for the key.
+#[derive(Debug)]
+pub(in crate::coordinator) struct Converge {
+    row: Row,
+    /// Those of every request in the batch.
+    settings: Settings,
+    phase: Phase,
+    batch: Vec<Waiter>,
+    queue: VecDeque<Waiter>,
+    /// Whether the store has applied the batch.
+    is_applied: bool,
+    /// When the read or the write wants to be woken.
+    wake: Instant,
+    /// No request ends earlier.
+    deadline: Instant,
+}
+
+impl Converge {
+    /// The batch is the convergent requests that have these settings.
+    pub(super) fn new(row: Row, settings: Settings, waiters: VecDeque<Waiter>) -> Self {
+        let deadline = waiters.iter().map(|waiter| waiter.deadline).min().unwrap_or(Instant(u64::MAX));
+        let (mut batch, mut queue) = (Vec::new(), VecDeque::new());
+        for waiter in waiters {
+            if waiter.is_convergent && waiter.settings == settings && batch.len() < BATCH_MAX {
+                batch.push(waiter);
+            } else {
+                queue.push_back(waiter);
+            }
+        }
+        Self { row, settings, phase: Phase::Idle, batch, queue, is_applied: false, wake: deadline, deadline }
+    }
+
+    pub(in crate::coordinator) fn row(&self) -> &Row {
+        &self.row
+    }
+
+    /// The number of its requests.
+    pub(in crate::coordinator) fn waiting(&self) -> usize {
+        self.batch.len() + self.queue.len()
+    }
+
+    /// When the oldest unanswered request of the batch began.
+    pub(in crate::coordinator) fn unanswered_since(&self) -> Option<Instant> {
+        self.batch.first().map(|waiter| waiter.stopwatch.began)
+    }
+
+    /// Whether it may still leave a hint.
+    pub(in crate::coordinator) fn is_writing(&self) -> bool {
+        matches!(self.phase, Phase::Write(_))
+    }
+
+    /// After the round: the requests that still wait, and the write if it has yet to reach some owners.
+    pub(super) fn into_rest(self) -> (VecDeque<Waiter>, Option<(Box<Put>, Instant)>) {
+        (self.queue, if let Phase::Write(put) = self.phase { Some((put, self.wake)) } else { None })
+    }
+
+    /// Fails all requests.
+    pub(in crate::coordinator) fn end(&self, cx: &mut Context<'_>, state_version: u64, failure: &Failure) {
+        for (caller, failure) in self.batch.iter().chain(&self.queue).map(|waiter| waiter.ending(failure)) {
+            cx.answer(caller, state_version, Err(failure));
+        }
+    }
+
+    /// Returns the id under which it goes on: each phase has its own, so that late responses do not count.
+    pub(in crate::coordinator) fn on(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        op: OpId,
+        event: Event,
+    ) -> (OpId, Step) {
+        self.expire(cx, view);
+        let is_starting = matches!(self.phase, Phase::Idle);
+        let (op, step) = match event {
+            Event::Submitted(waiter) => {
+                self.deadline = self.deadline.min(waiter.deadline);
+                self.queue.push_back(*waiter);
+                (op, Step::Wait(self.wake))
+            }
+            _ if view.is_retired(&self.row) => (op, self.fail(cx, view, &Failure::UnknownBucket)),
+            // A tombstone collection came between the read and the write, so nothing was applied.
+            Event::StoreFailed(StoreFailure::Outdated { .. }) if !self.is_applied => self.read(cx, view),
+            _ if is_starting => self.read(cx, view),
+            event => self.advance(cx, view, op, event),
+        };
+        match step {
+            Step::Wait(wake) => {
+                self.wake = wake;
+                (op, if self.batch.is_empty() { Step::Done } else { Step::Wait(wake.min(self.deadline)) })
+            }
+            _ => (op, Step::Done),
+        }
+    }
+
+    fn advance(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, mut event: Event) -> (OpId, Step) {
+        match std::mem::replace(&mut self.phase, Phase::Idle) {
+            Phase::Idle => (op, Step::Done),
+            Phase::Read(mut get) => {
+                let next = get.handle(cx, view, op, event);
+                self.after_read(cx, view, get, next)
+            }
+            Phase::Write(mut put) => {
+                match &mut event {
+                    Event::Applied(Outcome::Lane(Effected { updated, record, .. })) => {
+                        self.applied(std::mem::take(updated));
+                        if record.is_none() {
+                            // The key does not exist, and the updates have not created it.
+                            self.answer(cx, view);
+                            return (op, Step::Done);
+                        }
+                    }
+                    Event::Corrupt => _ = put.lose_copy(&self.row, cx.now.monotonic),
+                    _ => {}
+                }
+                let step = put.on(cx, view, op, event);
+                (op, self.after_write(cx, view, put, step))
+            }
+        }
+    }
+
+    fn read(&mut self, cx: &mut Context<'_>, view: View<'_>) -> (OpId, Step) {
+        self.batch.iter_mut().for_each(|waiter| waiter.slot = None);
+        self.phase = Phase::Idle;
+        if cx.config.flaws.skips_read || self.batch.is_empty() {
+            return self.write(cx, view, None);
+        }
+        // Additions proceed without the read, so it must leave them time.
+        let owners_up = view.placed(&self.row).readers().iter().filter(|&&owner| view.members.is_up(owner));
+        let is_likely = owners_up.count() >= usize::from(self.settings.quorum.r());
+        let half_ms = self.latest_deadline().since_ms(cx.now.monotonic).div_ceil(2);
+        let wait_ms = if is_likely { half_ms } else { half_ms.min(cx.config.reroute_after_ms) };
+        let (op, deadline) = (cx.ids.operation(), cx.now.monotonic.plus_ms(wait_ms.max(1)));
+        let (get, step) =
+            Get::for_update(cx, view, op, (&self.row, self.settings), deadline, self.is_traced());
+        self.after_read(cx, view, get, (op, step))
+    }
+
+    fn after_read(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        mut get: Box<Get>,
+        next: (OpId, Step),
+    ) -> (OpId, Step) {
+        trace::note_steps(cx, &mut self.batch, RoundPhase::Read, get.take_events());
+        if next.1 != Step::Done {
+            self.phase = Phase::Read(get);
+            return next;
+        }
+        let (read, failure) = get.into_read();
+        match failure {
+            None => trace::note(cx, &mut self.batch, cx.me.node, RoundPhase::Read, || RoundStep::Majority),
+            Some(failure) => self
+                .batch
+                .extract_if(.., |waiter| waiter.needs_read())
+                .for_each(|waiter| waiter.fail(cx, view, &self.row, &failure)),
+        }
+        self.write(cx, view, read)
+    }
+
+    fn write(&mut self, cx: &mut Context<'_>, view: View<'_>, read: Option<Read>) -> (OpId, Step) {
+        let op = cx.ids.operation();
+        let Some(first) = self.batch.first() else { return (op, Step::Done) };
+        let batch = UpdateBatch {
+            updates: self.batch.iter().filter_map(Waiter::update).cloned().collect(),
+            read,
+            request: first.named.id,
+            environment: first.environment(view, &self.row, cx.cluster_time),
+            flaws: cx.config.flaws,
+        };
+        let (target, deadline) = ((&self.row, self.settings), self.latest_deadline());
+        let step = match Put::for_update(cx, view, op, target, batch, deadline, self.is_traced()) {
+            Ok((put, step)) => {
+                self.batch.iter_mut().enumerate().for_each(|(slot, waiter)| waiter.slot = Some(slot));
+                self.after_write(cx, view, put, step)
+            }
+            Err(failure) => self.fail(cx, view, &failure),
+        };
+        (op, step)
+    }
+
+    fn after_write(&mut self, cx: &mut Context<'_>, view: View<'_>, mut put: Box<Put>, step: Step) -> Step {
+        trace::note_steps(cx, &mut self.batch, RoundPhase::Replicate, put.take_events());
+        match put.take_outcome() {
+            Some(Ok(())) => {
+                trace::note(cx, &mut self.batch, cx.me.node, RoundPhase::Replicate, || RoundStep::Majority);
+                self.answer(cx, view);
+            }
+            Some(Err(failure)) => self.write_failed(cx, view, failure),
+            None => {}
+        }
+        if step != Step::Done {
+            self.phase = Phase::Write(put);
+        }
+        step
+    }
+
+    /// Gives each request its result. Some may have expired meanwhile.
+    fn applied(&mut self, results: Vec<Result<Updated, Failure>>) {
+        let mut results = results.into_iter().enumerate();
+        for waiter in &mut self.batch {
+            let slot = waiter.slot.take();
+            waiter.applied = results.find(|&(at, _)| Some(at) == slot).map(|(_, result)| Evaluated {
+                writes: result.as_ref().is_ok_and(|updated| updated.is_written),
+                result: result.map(Answer::Updated),
+            });
+        }
+        self.is_applied = true;
+    }
+
+    fn answer(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        for mut waiter in self.batch.drain(..) {
+            if let Some(evaluated) = waiter.applied.take() {
+                waiter.answer(cx, view, &self.row, evaluated);
+            }
+        }
+    }
+
+    /// The outcome is unknown only for an update that has changed the local record, or still may.
+    fn write_failed(&mut self, cx: &mut Context<'_>, view: View<'_>, mut failure: Failure) {
+        if let Failure::OutcomeUnknown { needed, reached } = failure {
+            failure = Failure::QuorumNotMet { needed, reached, uncompared: 0 };
+        } else {
+            self.batch.iter_mut().for_each(|waiter| waiter.slot = None);
+        }
+        self.fail(cx, view, &failure);
+    }
+
+    fn fail(&mut self, cx: &mut Context<'_>, view: View<'_>, failure: &Failure) -> Step {
+        self.batch.drain(..).for_each(|waiter| waiter.fail(cx, view, &self.row, failure));
+        self.phase = Phase::Idle;
+        Step::Done
+    }
+
+    fn expire(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        let now = cx.now.monotonic;
+        if now < self.deadline {
+            return;
+        }
+        let (mut late, queue): (VecDeque<_>, _) =
+            self.queue.drain(..).partition(|waiter| waiter.deadline <= now);
+        self.queue = queue;
+        late.extend(self.batch.extract_if(.., |waiter| waiter.deadline <= now));
+        let failure = Failure::QuorumNotMet { needed: self.settings.quorum.w(), reached: 0, uncompared: 0 };
+        late.into_iter().for_each(|waiter| waiter.fail(cx, view, &self.row, &failure));
+        let deadlines = self.batch.iter().chain(&self.queue).map(|waiter| waiter.deadline);
+        self.deadline = deadlines.min().unwrap_or(Instant(u64::MAX));
+    }
+
+    fn latest_deadline(&self) -> Instant {
+        self.batch.iter().map(|waiter| waiter.deadline).max().unwrap_or(self.deadline)
+    }
+
+    fn is_traced(&self) -> bool {
+        self.batch.iter().any(|waiter| waiter.events.is_some())
+    }
+}

@@ -1,0 +1,44 @@
+//! The read that precedes a convergent update. It answers no client, and the write that follows is its read repair.
+
+use shared::error::Failure;
+use shared::wire::trace::TraceEvent;
+
+use super::super::settings::Settings;
+use super::super::{Charge, Step};
+use super::Get;
+use crate::context::Context;
+use crate::ids::OpId;
+use crate::record::Read;
+use crate::row::Row;
+use crate::tally::Verdict;
+use crate::time::Instant;
+use crate::view::View;
+
+impl Get {
+    /// It is done as soon as its quorum is reached or lost.
+    pub(in crate::coordinator) fn for_update(
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        op: OpId,
+        (row, settings): (&Row, Settings),
+        deadline: Instant,
+        is_traced: bool,
+    ) -> (Box<Self>, Step) {
+        let charge = Charge::for_update(cx, deadline, is_traced);
+        let mut get = Self::new(cx, view, charge, row.clone(), settings);
+        let step = get.ask(cx, view, op).map_or(Step::Done, |()| Step::Wait(get.next_wake()));
+        (get, step)
+    }
+
+    /// What was traced since the last call.
+    pub(in crate::coordinator) fn take_events(&mut self) -> Vec<TraceEvent> {
+        self.log.take_events()
+    }
+
+    /// The merge of the responses, and why they are no quorum.
+    pub(in crate::coordinator) fn into_read(self) -> (Option<Read>, Option<Failure>) {
+        let (needed, reached, uncompared) = (self.tally.needed(), self.tally.reached(), self.uncompared);
+        let failure = Failure::QuorumNotMet { needed, reached, uncompared };
+        (self.merged.zip(self.stamped), (self.tally.verdict() != Verdict::Reached).then_some(failure))
+    }
+}

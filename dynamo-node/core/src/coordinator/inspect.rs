@@ -1,0 +1,122 @@
+//! Asks every member what it stores for a key, and returns the records unmerged. It needs no quorum and repairs nothing.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use shared::error::Failure;
+use shared::id::NodeId;
+use shared::wire::client;
+use shared::wire::inspect::{Contribution, Element, Inspection, Replica, Stored, TtlChange};
+use shared::wire::rpc::Answer;
+
+use super::reading::shown;
+use super::{Charge, Event, Step};
+use crate::context::{Caller, Context};
+use crate::ids::OpId;
+use crate::message::{Body, Held};
+use crate::record::{Entry, Item, Record};
+use crate::row::Row;
+use crate::time::{Instant, Timestamp};
+use crate::view::View;
+
+/// One inspection under way.
+#[derive(Debug)]
+pub(super) struct Inspect {
+    pub(super) caller: Caller,
+    row: Row,
+    /// `None`: the response is awaited.
+    responses: BTreeMap<NodeId, Option<Result<Arc<Record>, &'static str>>>,
+    reads_at: Timestamp,
+    deadline: Instant,
+}
+
+impl Inspect {
+    pub(super) fn start(
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        op: OpId,
+        charge: &Charge,
+        asked: client::Get,
+    ) -> Result<(Box<Self>, Step), Failure> {
+        view.state().buckets.get(&asked.bucket).ok_or(Failure::UnknownBucket)?;
+        let (row, now) = (Row::new(asked.bucket, asked.key), cx.now.monotonic);
+        let epoch = view.placed(&row).epoch;
+        let mut responses = BTreeMap::new();
+        for &node in view.state().members.keys() {
+            let is_asked = view.members.is_not_down(node);
+            responses.insert(node, (!is_asked).then_some(Err("down; not contacted")));
+            if is_asked {
+                cx.send(node, Body::Read { op, row: row.clone(), epoch, known: None, is_poll: true });
+            }
+        }
+        // A silent member must not cost the responses of the others.
+        let deadline = now.plus_ms((charge.deadline.since_ms(now) / 2).clamp(1, cx.config.suspect_after_ms));
+        let inspect = Self { caller: charge.caller, row, responses, reads_at: charge.reader.wall, deadline };
+        Ok((Box::new(inspect), Step::Wait(deadline)))
+    }
+
+    pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, event: Event) -> Step {
+        let response = match event {
+            Event::Holding { from, held: Held::Record(record), .. } => Some((from, Ok(record))),
+            Event::Holding { from, held: Held::Nothing, .. } => Some((from, Ok(Arc::default()))),
+            Event::Holding { from, .. } => Some((from, Err("unreadable record"))),
+            Event::Misplaced { from } => Some((from, Err("ring version mismatch"))),
+            Event::Unreachable { node } => Some((node, Err("became unreachable"))),
+            _ => None,
+        };
+        if let Some((node, response)) = response
+            && let Some(slot) = self.responses.get_mut(&node)
+        {
+            slot.get_or_insert(response);
+        }
+        if cx.now.monotonic < self.deadline && self.responses.values().any(Option::is_none) {
+            return Step::Wait(self.deadline);
+        }
+        cx.answer(self.caller, view.state().version, Ok(Answer::Inspected(Box::new(self.inspection(view)))));
+        Step::Done
+    }
+
+    fn inspection(&self, view: View<'_>) -> Inspection {
+        let response = |node| self.responses.get(&node).cloned().flatten().unwrap_or(Err("no response"));
+        let mut merged = Record::default();
+        self.responses.values().flatten().flatten().for_each(|record| _ = merged.merge(record));
+        let owners = view.placed(&self.row).holders();
+        let holds =
+            |node: &&NodeId| !owners.contains(node) && response(**node).is_ok_and(|held| !held.is_empty());
+        let replica = |&node: &NodeId| {
+            let record = response(node);
+            let is_current = record.as_ref().is_ok_and(|record| **record == merged);
+            let stored = record.map(|record| stored(view, &record, self.reads_at)).map_err(str::to_owned);
+            Replica::new(node, owners.contains(&node), is_current, stored)
+        };
+        let replicas = owners.iter().chain(self.responses.keys().filter(holds)).map(replica).collect();
+        Inspection::new(replicas, stored(view, &merged, self.reads_at))
+    }
+}
+
+fn stored(view: View<'_>, record: &Record, wall: Timestamp) -> Stored {
+    let mut stored = Stored::default();
+    let current = record.at(wall);
+    stored.contents = current.contents(wall);
+    stored.data_type =
+        current.typed_contents(wall).map(|(data_type, _)| data_type).or(stored.contents.data_type());
+    stored.base = record.siblings.iter().map(|(&dot, sibling)| shown(view, dot, sibling)).collect();
+    stored.entries = record.entries().iter().map(|entry| contribution(view, entry)).collect();
+    stored.ttl = record
+        .typed
+        .as_ref()
+        .and_then(|typed| typed.ttl)
+        .map(|ttl| TtlChange::new(ttl.expires.map(|at| at.0), view.entry(ttl.dot, ttl.stamp.wall)));
+    stored.clock = record.clock.entries().map(|(dot, at)| view.entry(dot, at)).collect();
+    stored.bytes = if record.is_empty() { 0 } else { record.to_canonical_bytes().len() as u64 };
+    stored
+}
+
+fn contribution(view: View<'_>, entry: &Entry) -> Contribution {
+    let element = match entry.item.clone() {
+        Item::Total(total) => Element::Total(total),
+        Item::Field(field, value) => Element::Field(field, value),
+        Item::Member(member) => Element::Member(member),
+    };
+    Contribution::new(element, view.entry(entry.dot, entry.stamp.wall))
+}

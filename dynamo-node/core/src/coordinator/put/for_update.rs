@@ -1,0 +1,52 @@
+//! The write of a batch of convergent updates. It answers no client, and needs no second round: the read that precedes it
+//! orders it after earlier writes.
+
+use shared::error::Failure;
+use shared::wire::trace::TraceEvent;
+use shared::wire::update::Update;
+
+use super::super::settings::Settings;
+use super::super::{Charge, Step};
+use super::Put;
+use crate::context::Context;
+use crate::ids::OpId;
+use crate::record::UpdateBatch;
+use crate::row::Row;
+use crate::store::OpKind;
+use crate::time::Instant;
+use crate::view::View;
+
+impl Put {
+    /// Gives the batch to the store. A failure means that nothing was written.
+    pub(in crate::coordinator) fn for_update(
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        op: OpId,
+        (row, settings): (&Row, Settings),
+        batch: UpdateBatch,
+        deadline: Instant,
+        is_traced: bool,
+    ) -> Result<(Box<Self>, Step), Failure> {
+        if cx.pending.is_backlogged(cx.config) {
+            return Err(Failure::Busy { node: cx.name() });
+        }
+        let read_bytes = batch.read.as_ref().map_or(0, |(record, _)| record.value_bytes());
+        let bytes = read_bytes + batch.updates.iter().map(Update::value_bytes).sum::<usize>();
+        let (charge, list) = (Charge::for_update(cx, deadline, is_traced), view.preference_list(row));
+        let mut put = Self::new(cx, view, charge, batch.request, (row.clone(), list, settings), bytes)?;
+        let (fresh, as_owner, absent) = put.prepare_store(cx, view);
+        put.submit(cx, view, op, OpKind::Update { batch: Box::new(batch), fresh, as_owner, absent });
+        let step = Step::Wait(put.reroute_at.min(deadline));
+        Ok((put, step))
+    }
+
+    /// What was traced since the last call.
+    pub(in crate::coordinator) fn take_events(&mut self) -> Vec<TraceEvent> {
+        self.log.take_events()
+    }
+
+    /// Whether the quorum has stored the batch, once that is known.
+    pub(in crate::coordinator) fn take_outcome(&mut self) -> Option<Result<(), Failure>> {
+        self.outcome.take()
+    }
+}

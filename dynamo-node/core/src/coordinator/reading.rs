@@ -1,0 +1,73 @@
+//! What a client is shown of a merged record.
+
+use shared::error::Failure;
+use shared::wire::client::{self, Got};
+use shared::wire::types::DataType;
+
+use crate::context::Context;
+use crate::record::{Content, Record, Sibling};
+use crate::row::Row;
+use crate::time::Timestamp;
+use crate::version::{Dot, context};
+use crate::view::View;
+
+/// Who reads, and when.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Reader {
+    /// What has expired by then is not shown.
+    pub(super) wall: Timestamp,
+    /// Whether it can decode sets and maps.
+    pub(super) reads_collections: bool,
+}
+
+/// A collection is refused to a reader that cannot decode it: "not found" would make its backup silently incomplete.
+pub(super) fn got_of(
+    cx: &Context<'_>,
+    view: View<'_>,
+    row: &Row,
+    record: &Record,
+    reader: Reader,
+    replicas: u8,
+) -> Result<Got, Failure> {
+    let record = record.at(reader.wall);
+    let siblings = siblings_of(view, &record, reader.wall);
+    let data_type = siblings.first().and_then(DataType::of_sibling);
+    if let Some(data_type) = data_type.filter(|held| held.is_collection() && !reader.reads_collections) {
+        let reason = format!(
+            "the key holds a {data_type}, which a plain get cannot return; read it with `dynamo-ctl \
+             {data_type}` or the typed client API, from release 0.3 on"
+        );
+        return Err(Failure::Refused { reason });
+    }
+    let clock = record.clock.entries().map(|(dot, at)| view.entry(dot, at)).collect();
+    let context = context::seal(&view.declared.secret, row.token(), record.past())
+        .map_err(|error| Failure::StoreFailed { node: cx.name(), reason: error.to_string() })?;
+    Ok(Got { context, siblings, clock, replicas })
+}
+
+/// The unexpired siblings of a record, or the one that stands for its type.
+pub(super) fn siblings_of(view: View<'_>, record: &Record, wall: Timestamp) -> Vec<client::Sibling> {
+    let record = record.at(wall);
+    if let Some(synthetic) = record.synthetic_sibling(wall) {
+        return vec![synthetic];
+    }
+    let live = record.siblings.iter().filter(|(_, sibling)| !sibling.is_expired(wall));
+    let mut siblings: Vec<client::Sibling> = live.map(|(&dot, sibling)| shown(view, dot, sibling)).collect();
+    // Users refer to siblings by number, so a new one goes last.
+    siblings.sort_by_key(|sibling| (sibling.wall_ms, sibling.dot.actor, sibling.dot.counter));
+    siblings
+}
+
+pub(super) fn shown(view: View<'_>, dot: Dot, sibling: &Sibling) -> client::Sibling {
+    client::Sibling {
+        value: match &sibling.content {
+            Content::Value(value) => Some(value.clone()),
+            Content::Tombstone => None,
+        },
+        dot: view.entry(dot, sibling.stamp.wall),
+        wall_ms: sibling.stamp.wall.0,
+        expires_ms: sibling.expires.map(|expires| expires.0),
+        policy: sibling.policy,
+        circumstances: sibling.circumstances,
+    }
+}

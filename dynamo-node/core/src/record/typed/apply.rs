@@ -1,0 +1,127 @@
+//! Writes the effect of an update into a record, for convergent and conditional updates alike.
+
+use std::sync::Arc;
+
+use shared::id::RequestId;
+use shared::key::Value;
+use shared::map::ConflictPolicy;
+use shared::wire::conflict::Circumstances;
+use shared::wire::types::{Collection, DataType};
+use shared::wire::update::Contents;
+
+use super::super::{Content, Losses, Record, Sibling};
+use super::{Entry, Item, Ttl, Typed};
+use crate::flaws::Flaws;
+use crate::time::Timestamp;
+use crate::update::Change;
+use crate::version::{Actor, Dot, Stamp};
+
+/// The write that makes a change.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Author {
+    pub(crate) dot: Dot,
+    pub(crate) request: RequestId,
+    pub(crate) wall: Timestamp,
+    /// The policy of a new base.
+    pub(crate) policy: ConflictPolicy,
+    pub(crate) flaws: Flaws,
+}
+
+impl Author {
+    /// A plain version by this write.
+    pub(crate) fn sibling(self, content: Content, expires: Option<Timestamp>) -> Sibling {
+        Sibling {
+            request: self.request,
+            stamp: Stamp::at(self.wall),
+            expires,
+            policy: self.policy,
+            circumstances: Circumstances::default(),
+            cut: Vec::new(),
+            content,
+        }
+    }
+}
+
+impl Record {
+    /// Applies a change that was evaluated on this record's contents.
+    pub(crate) fn apply(&mut self, mut change: Change, author: Author) -> Losses {
+        if change.is_reset {
+            let (content, expires_ms) = match &change.contents {
+                Contents::Value(value, expires_ms) => (Content::Value(value.clone()), *expires_ms),
+                _ => (Content::Tombstone, None),
+            };
+            self.replace_all(author.dot, author.sibling(content, expires_ms.map(Timestamp)));
+            let Contents::Collection(collection, _) = &change.contents else { return Losses::default() };
+            change.names = collection.iter().map(|(name, _)| name.clone()).collect();
+        }
+        self.clock.insert(author.dot, author.wall);
+        let seen = self.reset_stamp().max(self.lww_stamp()).unwrap_or_default();
+        // A conditional change ranks just above what it saw, so that it cannot undo a concurrent put or delete (rule P17).
+        let stamp = if author.dot.actor == Actor::CONSENSUS && change.before.is_some() {
+            seen.next_update()
+        } else {
+            Stamp::at(author.wall).max(seen).next_write(author.request)
+        };
+        self.write_ttl(&change, author, stamp);
+        // What is added while the key lives has to expire with it.
+        let stamp = self.expiry_stamp().map_or(stamp, |latest| stamp.min(latest));
+        let typed = Arc::make_mut(self.typed.get_or_insert_default());
+        typed.changed = Stamp::mint(author.wall, Some(typed.changed));
+        let has_loser = typed.entries.iter().any(|entry| !entry.item.belongs_to(change.before));
+        let after = change.contents.data_type();
+        typed.entries.retain(|Entry { item, .. }| {
+            item.belongs_to(change.before)
+                && item.belongs_to(after)
+                && item.name().is_none_or(|name| !change.names.contains(name))
+        });
+        match (&change.contents, change.increment) {
+            (Contents::Collection(collection, _), _) => {
+                let items = change.names.iter().filter_map(|name| item_of(collection, name));
+                typed.entries.extend(items.map(|item| Entry { item, dot: author.dot, stamp }));
+            }
+            (Contents::Value(..), Some(by)) => typed.increment(by, author, stamp),
+            _ => {}
+        }
+        // The stable sort merges the two sorted runs in linear time.
+        typed.entries.sort_by(|one, other| one.id().cmp(&other.id()));
+        Losses { lww: has_loser.into(), ..Losses::default() }
+    }
+
+    /// This also clears the TTL that an emptied collection had.
+    fn write_ttl(&mut self, change: &Change, author: Author, stamp: Stamp) {
+        let expires = change.contents.expires_ms().map(Timestamp);
+        let is_kept = author.flaws.keeps_emptied_ttl && change.before.is_none() && expires.is_none();
+        if change.contents != Contents::Absent && expires != self.expires() && !is_kept {
+            let ttl = Ttl { stamp, dot: author.dot, expires, overrides: self.reset_stamp() };
+            Arc::make_mut(self.typed.get_or_insert_default()).ttl = Some(ttl);
+        }
+    }
+}
+
+impl Typed {
+    /// A total keeps its first stamp. With a new one, it would carry counts past a reset that its actor has not seen.
+    fn increment(&mut self, by: i128, author: Author, stamp: Stamp) {
+        match self.entries.iter_mut().find(|entry| entry.dot.actor == author.dot.actor) {
+            Some(Entry { item: Item::Total(total), dot, stamp: first }) => {
+                (*total, *dot) = (total.saturating_add(by), author.dot);
+                if author.flaws.restamps_totals {
+                    *first = stamp;
+                }
+            }
+            _ => self.entries.push(Entry { item: Item::Total(by), dot: author.dot, stamp }),
+        }
+    }
+}
+
+impl Item {
+    fn belongs_to(&self, data_type: Option<DataType>) -> bool {
+        data_type == Some(if matches!(self, Self::Total(_)) { DataType::String } else { self.data_type() })
+    }
+}
+
+fn item_of(collection: &Collection, name: &Value) -> Option<Item> {
+    match collection {
+        Collection::Map(fields) => Some(Item::Field(name.clone(), fields.get(name)?.clone())),
+        _ => collection.contains(name).then(|| Item::Member(name.clone())),
+    }
+}

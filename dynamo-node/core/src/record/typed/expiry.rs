@@ -1,0 +1,82 @@
+//! A typed key expires as if it were deleted at its deadline.
+//!
+//! Every node derives the same reset stamp from the deadline, so none erases what another added after it. Readers
+//! apply it to a copy, and the next update or tombstone collection stores it.
+
+use std::borrow::Cow;
+
+use super::super::{Content, Record};
+use crate::time::Timestamp;
+use crate::version::{Dot, Stamp};
+
+/// When a key expires, and the reset that this amounts to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Deadline {
+    at: Timestamp,
+    reset: (Stamp, Dot),
+}
+
+impl Deadline {
+    /// A write from a fast clock may be stamped after its own deadline.
+    fn new(at: Timestamp, written: Stamp, dot: Dot) -> Self {
+        Self { at, reset: (Stamp::at(at).max(written), dot) }
+    }
+}
+
+impl Record {
+    /// When the key next expires. Entries that were added after that, without seeing it, outlive it.
+    pub fn expires(&self) -> Option<Timestamp> {
+        self.deadline().map(|deadline| deadline.at)
+    }
+
+    /// The stamp that the key is reset to then.
+    pub(crate) fn expiry_stamp(&self) -> Option<Stamp> {
+        self.deadline().map(|deadline| deadline.reset.0)
+    }
+
+    /// The record as a reader finds it at this time. A plain record keeps its expired siblings.
+    pub fn at(&self, wall: Timestamp) -> Cow<'_, Self> {
+        let mut record = Cow::Borrowed(self);
+        if self.active_typed().is_some() && self.expires().is_some_and(|at| at <= wall) {
+            record.to_mut().expire(wall);
+        }
+        record
+    }
+
+    /// Stores the resets of all deadlines up to this time. Returns whether there were any.
+    pub fn expire(&mut self, wall: Timestamp) -> bool {
+        let mut has_expired = false;
+        while let Some(deadline) = self.deadline().filter(|deadline| deadline.at <= wall) {
+            self.reset_to(deadline.reset);
+            has_expired = true;
+        }
+        has_expired
+    }
+
+    /// Drops the base, and the entries up to this stamp.
+    pub(crate) fn reset_to(&mut self, reset: (Stamp, Dot)) {
+        self.remove_siblings(|_| true);
+        self.lww_floor = self.lww_floor.max(Some(reset));
+        self.drop_reset_entries();
+    }
+
+    fn deadline(&self) -> Option<Deadline> {
+        let ttl = self.typed.as_ref().and_then(|typed| typed.ttl);
+        let of_ttl = ttl.and_then(|ttl| Some(Deadline::new(ttl.expires?, ttl.stamp, ttl.dot)));
+        of_ttl.into_iter().chain(self.base_deadline()).min()
+    }
+
+    /// Whether a TTL change has replaced the expiry of the base.
+    pub(super) fn is_base_overridden(&self) -> bool {
+        let overrides = self.typed.as_ref().and_then(|typed| typed.ttl?.overrides);
+        self.siblings.values().all(|sibling| Some(sibling.stamp) <= overrides)
+    }
+
+    /// It resets to a stamp above the base, which leaves space for the entries that expire with it.
+    fn base_deadline(&self) -> Option<Deadline> {
+        let values = || self.siblings.iter().filter(|(_, sibling)| sibling.content != Content::Tombstone);
+        let (&dot, _) = values().next_back().filter(|_| !self.is_base_overridden())?;
+        let at = values().try_fold(Timestamp(0), |last, (_, sibling)| Some(last.max(sibling.expires?)))?;
+        Some(Deadline::new(at, self.reset_stamp()?.next_update(), dot))
+    }
+}

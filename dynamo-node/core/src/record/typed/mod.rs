@@ -1,0 +1,204 @@
+//! The typed part of a record: a counter, a set or a map (rule P18).
+//!
+//! The record's siblings are the *base*. The *reset stamp* is the highest stamp of the base and of what it replaced.
+//! Merging has two rules, and reads neither the time nor any setting:
+//!
+//! 1. An entry survives unless the other side has seen its dot and no longer holds it.
+//! 2. Whatever is stamped at or below the reset stamp is dropped, so a plain put resets any type.
+//!
+//! | module | purpose |
+//! |---|---|
+//! | `batch` | evaluates convergent updates |
+//! | `apply` | writes the effect of an update |
+//! | `expiry` | turns a deadline into a reset |
+//! | `value` | what a reader finds |
+
+mod apply;
+mod batch;
+mod expiry;
+mod value;
+
+use std::cmp::Ordering;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use shared::key::Value;
+use shared::wire::types::DataType;
+
+use super::Record;
+use crate::time::Timestamp;
+use crate::version::{Dot, Stamp, VectorClock};
+
+pub(crate) use apply::Author;
+pub use batch::{Applied, Read, UpdateBatch};
+
+/// About what an entry takes besides its name and value.
+const ENTRY_BYTES: usize = 24;
+
+/// It stays when it is empty, because the record's clock is then all that keeps removed entries out.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Typed {
+    /// In ascending order of type, name and dot, which together are unique.
+    pub entries: Vec<Entry>,
+    /// The latest TTL change.
+    pub ttl: Option<Ttl>,
+    /// The time of the latest update. It only serves to display and to tell versions apart.
+    pub changed: Stamp,
+}
+
+/// One contribution to a typed key.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Entry {
+    /// What it contributes.
+    pub item: Item,
+    /// The update that wrote it.
+    pub dot: Dot,
+    /// Orders it against resets, and against concurrent values of its field. A total keeps its first stamp.
+    pub stamp: Stamp,
+}
+
+/// The content of an [`Entry`]. Between concurrently created types, the first of these wins.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Item {
+    /// The sum of one actor's increments.
+    Total(i128),
+    /// A field and its value.
+    Field(Value, Value),
+    /// A member.
+    Member(Value),
+}
+
+/// A last-writer-wins register for the deadline of a typed key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Ttl {
+    /// Above everything that its update saw.
+    pub stamp: Stamp,
+    /// The update that wrote it.
+    pub dot: Dot,
+    /// `None`: the key does not expire.
+    pub expires: Option<Timestamp>,
+    /// It overrides the expiry only of a base up to this stamp. Any other may have expired and been partly purged.
+    pub overrides: Option<Stamp>,
+}
+
+impl Item {
+    fn data_type(&self) -> DataType {
+        match self {
+            Self::Total(_) => DataType::Counter,
+            Self::Field(..) => DataType::Map,
+            Self::Member(_) => DataType::Set,
+        }
+    }
+
+    fn name(&self) -> Option<&Value> {
+        match self {
+            Self::Total(_) => None,
+            Self::Field(name, _) | Self::Member(name) => Some(name),
+        }
+    }
+}
+
+impl Entry {
+    fn id(&self) -> (DataType, Option<&Value>, Dot) {
+        (self.item.data_type(), self.item.name(), self.dot)
+    }
+}
+
+impl Typed {
+    /// Whether it has no effect on the base.
+    pub fn is_empty(&self) -> bool {
+        self.entries.is_empty() && self.ttl.is_none()
+    }
+
+    /// What a put has to exceed to reset all of it.
+    pub(crate) fn latest(&self) -> Option<(Stamp, Dot)> {
+        let entries = self.entries.iter().map(|entry| (entry.stamp, entry.dot));
+        entries.chain(self.ttl.map(|ttl| (ttl.stamp, ttl.dot))).max()
+    }
+
+    /// About the size of its entries.
+    pub(super) fn bytes(&self) -> usize {
+        let bytes = |entry: &Entry| match &entry.item {
+            Item::Total(_) => 0,
+            Item::Field(field, value) => field.len() + value.len(),
+            Item::Member(member) => member.len(),
+        };
+        self.entries.iter().map(|entry| ENTRY_BYTES + bytes(entry)).sum()
+    }
+
+    pub(super) fn broken_invariant(&self, clock: &VectorClock) -> Option<&'static str> {
+        if !self.entries.is_sorted_by(|one, next| one.id() < next.id()) {
+            return Some("typed entries are out of order");
+        }
+        let is_covered = self.entries.iter().all(|entry| clock.contains(entry.dot));
+        (!is_covered).then_some("a typed entry's dot is not in the clock")
+    }
+}
+
+impl Record {
+    /// The typed part, unless there is none or it is empty.
+    pub fn active_typed(&self) -> Option<&Typed> {
+        self.typed.as_deref().filter(|typed| !typed.is_empty())
+    }
+
+    /// The entries of the typed part.
+    pub fn entries(&self) -> &[Entry] {
+        self.typed.as_ref().map_or(&[], |typed| &typed.entries)
+    }
+
+    fn reset_stamp(&self) -> Option<Stamp> {
+        let base = self.siblings.values().map(|sibling| sibling.stamp).max();
+        base.max(self.lww_floor.map(|(stamp, _)| stamp))
+    }
+
+    /// The first rule. The clocks must not be merged yet.
+    pub(super) fn merge_typed(&mut self, other: &Self) {
+        if self.typed == other.typed {
+            return;
+        }
+        let parts = || self.typed.iter().chain(&other.typed);
+        let entries = merged_entries(self, other);
+        let ttl = parts().filter_map(|typed| typed.ttl).max();
+        let changed = parts().map(|typed| typed.changed).max().unwrap_or_default();
+        self.typed = Some(Arc::new(Typed { entries, ttl, changed }));
+    }
+
+    /// The second rule.
+    pub(super) fn drop_reset_entries(&mut self) {
+        let Some(typed) = &self.typed else { return };
+        let reset = self.reset_stamp();
+        let is_reset = |stamp: Stamp| Some(stamp) <= reset;
+        let stamps = typed.entries.iter().map(|entry| entry.stamp);
+        if stamps.chain(typed.ttl.map(|ttl| ttl.stamp)).any(is_reset)
+            && let Some(typed) = self.typed.as_mut().map(Arc::make_mut)
+        {
+            typed.entries.retain(|entry| !is_reset(entry.stamp));
+            typed.ttl.take_if(|ttl| is_reset(ttl.stamp));
+        }
+    }
+}
+
+fn merged_entries(left: &Record, right: &Record) -> Vec<Entry> {
+    let mut merged = Vec::with_capacity(left.entries().len().max(right.entries().len()));
+    let (mut lefts, mut rights) = (left.entries().iter().peekable(), right.entries().iter().peekable());
+    loop {
+        let order = match (lefts.peek(), rights.peek()) {
+            (Some(ours), Some(theirs)) => ours.id().cmp(&theirs.id()),
+            (Some(_), None) => Ordering::Less,
+            (None, Some(_)) => Ordering::Greater,
+            (None, None) => return merged,
+        };
+        let survivor = match order {
+            Ordering::Less => lefts.next().filter(|entry| !right.clock.contains(entry.dot)),
+            Ordering::Greater => rights.next().filter(|entry| !left.clock.contains(entry.dot)),
+            // They differ only if consensus has reused a dot after an accepted data loss.
+            Ordering::Equal => lefts.next().max(rights.next()),
+        };
+        merged.extend(survivor.cloned());
+    }
+}
+
+#[cfg(test)]
+mod laws;
+#[cfg(test)]
+mod tests;

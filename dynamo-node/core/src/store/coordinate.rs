@@ -1,0 +1,100 @@
+//! A coordinator's own write: a put or a batch of convergent updates, applied to everything held of the row (rule P1).
+
+use std::sync::Arc;
+
+use shared::id::NodeId;
+use shared::token::PartitionId;
+
+use super::change::Change;
+use super::op::{Done, Effected, Minters, put_hint, put_object};
+use super::types::StoreFailure;
+use super::view::{HintBody, StoreView, joined, with_hints};
+use crate::record::{Applied, Bounds, Losses, Minted, Overgrown, Record, UpdateBatch, Write};
+use crate::row::Row;
+use crate::version::Actor;
+use crate::version::actor::Minter;
+
+/// Where the result is kept.
+pub(super) struct Coordinate<'a> {
+    pub(super) row: &'a Row,
+    pub(super) partition: PartitionId,
+    pub(super) fresh: Actor,
+    pub(super) as_owner: bool,
+    pub(super) absent: Vec<NodeId>,
+}
+
+impl Coordinate<'_> {
+    pub(super) fn put<S: StoreView + ?Sized>(
+        self,
+        store: &S,
+        minters: &mut Minters,
+        write: Write,
+        bounds: &Bounds,
+    ) -> Done {
+        let object = store.object(self.row)?;
+        let mut record = with_hints(store, self.row, object.clone())?.unwrap_or_default();
+        let mut minter = self.minter(minters);
+        let minted = Arc::make_mut(&mut record).mint(write, &mut minter, self.fresh, bounds);
+        let (minted, losses) = match minted {
+            Ok(Minted::Fresh { dot, losses }) => (Some(dot), losses),
+            Ok(Minted::Duplicate) => (None, Losses::default()),
+            Err(Overgrown::Siblings(siblings)) => {
+                return Err(StoreFailure::Overgrown { siblings, bytes: 0, is_too_large: false });
+            }
+            Err(Overgrown::Bytes(bytes)) => {
+                return Err(StoreFailure::Overgrown { siblings: 0, bytes, is_too_large: true });
+            }
+        };
+        minters.insert(self.partition, minter);
+        let (effected, changes) = self.keep(store, object.as_ref(), record)?;
+        Ok((Effected { minted, losses, ..effected }, changes))
+    }
+
+    pub(super) fn update<S: StoreView + ?Sized>(
+        self,
+        store: &S,
+        minters: &mut Minters,
+        batch: &UpdateBatch,
+    ) -> Done {
+        let object = store.object(self.row)?;
+        let held = with_hints(store, self.row, object.clone())?;
+        let mut record = match &batch.read {
+            Some((read, _)) => joined(held, read),
+            None => held.unwrap_or_default(),
+        };
+        let mut minter = self.minter(minters);
+        let Applied { results, minted, losses } = batch.apply(&mut record, &mut minter, self.fresh);
+        minters.insert(self.partition, minter);
+        let (effected, changes) = if record.is_empty() {
+            (Effected::holding(None), Vec::new())
+        } else {
+            self.keep(store, object.as_ref(), record)?
+        };
+        Ok((Effected { minted, losses, updated: results, ..effected }, changes))
+    }
+
+    fn minter(&self, minters: &Minters) -> Minter {
+        minters.get(&self.partition).copied().unwrap_or(Minter::new(self.fresh))
+    }
+
+    fn keep<S: StoreView + ?Sized>(
+        self,
+        store: &S,
+        object: Option<&Arc<Record>>,
+        record: Arc<Record>,
+    ) -> Done {
+        let (mut changes, mut encoded) = (Vec::new(), None);
+        if self.as_owner {
+            put_object(store, self.row, object, &record, None, &mut changes)?;
+            if let Some(Change::Object { encoded: stored, .. }) = changes.last() {
+                encoded = Some(stored.clone());
+            }
+            for owner in self.absent {
+                put_hint(store, self.row, owner, HintBody::Mark, &mut changes)?;
+            }
+        } else if let Some(&owner) = self.absent.first() {
+            put_hint(store, self.row, owner, HintBody::Full(Arc::clone(&record)), &mut changes)?;
+        }
+        Ok((Effected { encoded, ..Effected::holding(Some(record)) }, changes))
+    }
+}
