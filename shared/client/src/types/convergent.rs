@@ -28,6 +28,8 @@ pub struct ConvergentOptions {
     pub durability: Option<Durability>,
     /// Each update sets the whole key's TTL to this; zero removes it. By default the key keeps its TTL.
     pub time_to_live: Option<Duration>,
+    /// Sets [`Self::time_to_live`] only on a key that has none, as for a fixed rate-limit window.
+    pub keeps_time_to_live: bool,
     /// The total timeout, including retries.
     pub timeout: Option<Duration>,
 }
@@ -60,7 +62,13 @@ impl ConvergentOptions {
     /// Sets the TTL.
     #[must_use]
     pub fn with_time_to_live(self, time_to_live: Duration) -> Self {
-        Self { time_to_live: Some(time_to_live), ..self }
+        Self { time_to_live: Some(time_to_live), keeps_time_to_live: false, ..self }
+    }
+
+    /// Sets a TTL that applies only to a key that has none.
+    #[must_use]
+    pub fn with_initial_time_to_live(self, time_to_live: Duration) -> Self {
+        Self { keeps_time_to_live: true, ..self.with_time_to_live(time_to_live) }
     }
 
     /// Sets the timeout.
@@ -113,7 +121,9 @@ impl Client {
         options: &ConvergentOptions,
     ) -> Result<Update, ClientError> {
         let ConvergentOptions { r, w, strict, durability, time_to_live, .. } = *options;
-        operations.extend(time_to_live.map(|ttl| Operation::Expire(expiry(Some(ttl)), TtlCondition::Always)));
+        let condition =
+            if options.keeps_time_to_live { TtlCondition::HasNoTtl } else { TtlCondition::Always };
+        operations.extend(time_to_live.map(|ttl| Operation::Expire(expiry(Some(ttl)), condition)));
         let mut update = self.update_of(bucket, key, Vec::new(), operations).await?;
         self.map().quorum.with(r, w).map_err(|wrong| failed(wrong.into()))?;
         let mut quorums = Convergent::default();

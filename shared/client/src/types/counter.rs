@@ -18,9 +18,9 @@ use crate::client::Client;
 /// use dynamo_client::{Client, ConvergentOptions, Key};
 ///
 /// # async fn example(client: Client) -> Result<(), Box<dyn std::error::Error>> {
-/// // A rate limit with one key per user and minute.
-/// let options = ConvergentOptions::default().with_time_to_live(Duration::from_secs(120));
-/// let requests = client.counter_at(&"limits".parse()?, &Key::new("ada:09:41")?).with_options(options);
+/// // A rate limit: the counter expires a minute after its first increment.
+/// let options = ConvergentOptions::default().with_initial_time_to_live(Duration::from_secs(60));
+/// let requests = client.counter_at(&"limits".parse()?, &Key::new("requests:ada")?).with_options(options);
 /// if requests.increment(1).await? > 100 {
 ///     println!("too many requests");
 /// }

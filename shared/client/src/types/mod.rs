@@ -40,8 +40,8 @@
 //! applied. If so, repeating an increment can count it twice. Repeating a change to a set or a map is harmless,
 //! unless another client changed the same member or field in between.
 //!
-//! A removal affects only what its coordinator has read, so it fails if fewer than R replicas respond. Use
-//! [`ConvergentOptions::with_r`] to accept fewer.
+//! A removal affects only what its coordinator has read, so like a read it fails without R replicas. On
+//! the smaller side of a partition, use [`ConvergentOptions::with_r`] to accept one.
 //!
 //! ```no_run
 //! use dynamo_client::Outcome;
