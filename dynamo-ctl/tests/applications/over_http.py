@@ -8,6 +8,7 @@ from openapi_spec_validator import validate
 
 # No fallback may acknowledge in the place of an owner whose keys are listed next.
 shell("dynamo-ctl bucket set default --strict")
+shell("dynamo-ctl bucket set shop --conflicts lww")
 description = json.loads(http("GET", "/openapi.json")[2])
 validate(description)
 for path in description["paths"].values():

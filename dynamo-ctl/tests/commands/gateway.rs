@@ -60,3 +60,15 @@ fn a_setting_refuses_transactions_that_are_not_atomic() {
         script(&lab, &one_node(&lab, "[gateway]\nmulti_key_transactions = false"), "one_key_only");
     }
 }
+
+#[test]
+fn counters_sets_and_maps_are_served_over_http() {
+    let lab = Lab::new();
+    if lab.has("command -v python3") {
+        let mut cluster = lab.dev(&["--nodes", "3", "--partitions", "8"]);
+        script(&lab, &cluster, "types_http");
+        cluster.terminate(2);
+        cluster.terminate(3);
+        script(&lab, &cluster, "types_http_minority");
+    }
+}

@@ -11,7 +11,7 @@ use super::form::{self, JsonBytes, Page, Problem, merged};
 use super::key::context;
 use super::lines::Lines;
 use super::upload::{Line, Upload};
-use super::{Call, query};
+use super::{Call, query, types};
 use crate::gateway::access::Access;
 use crate::gateway::backend::METER;
 use crate::gateway::listing::Walk;
@@ -25,7 +25,7 @@ fn line(key: &Key, result: Result<Value, Problem>) -> Value {
 }
 
 async fn read(call: &Call, key: &Key) -> Value {
-    let result = call.read(key.clone()).await.map(|got| form::of_got(&got)).map_err(Problem::from);
+    let result = call.read(key.clone()).await.map_err(Problem::from).and_then(|got| types::line(call, &got));
     call.count(result.as_ref().err());
     line(key, result)
 }

@@ -1,10 +1,10 @@
-//! PUT and DELETE with `If-Match` or `If-None-Match`.
+//! Writes with `If-Match` or `If-None-Match`.
 
 use hyper::header::{IF_MATCH, IF_NONE_MATCH, IF_UNMODIFIED_SINCE};
 use hyper::{HeaderMap, StatusCode};
 use shared::error::{Failure, Outcome};
 use shared::key::{Key, Value};
-use shared::wire::update::{Expiry, Operation, Precondition, Update};
+use shared::wire::update::{Expiry, Operation, Precondition, Update, Updated, Version};
 
 use super::Call;
 use super::etag::{if_match, if_none_match, precondition_failed, with_etag};
@@ -43,30 +43,43 @@ pub(super) async fn write(
     let mut update = Update::new(call.bucket.id, key, vec![operation]);
     update.preconditions = preconditions;
     let majority = call.backend.declared()?.state.key_majority();
+    let updated = send(call, update).await?;
+    if !updated.is_applied {
+        return Ok(not_met(updated.version));
+    }
+    let context = updated.context.as_ref();
+    Ok(with_etag(with_context(json_page(&written(context, 1, majority)), context), updated.version))
+}
+
+/// Runs an update at most once.
+pub(super) async fn send(call: &Call, update: Update) -> Result<Updated, Problem> {
     // Not 503: no other node can serve it before the upgrade is finished.
     call.backend
         .check_updates()
         .map_err(|failure| Problem { status: StatusCode::NOT_IMPLEMENTED, ..failure.into() })?;
-    let updated = call.backend.update(update).await.map_err(problem)?;
-    // A 412 has no context, which would replace a value that the client has not read.
-    let page = if updated.is_applied {
-        let context = updated.context.as_ref();
-        with_context(json_page(&written(context, 1, majority)), context)
-    } else if updated.version.is_absent() {
-        precondition_failed("the key has no value; nothing was written")
-    } else {
-        precondition_failed(
-            "the key's current ETag fails the condition; nothing was written: read the key again",
-        )
-    };
-    Ok(with_etag(page, updated.version))
+    let is_conditional = !update.preconditions.is_empty();
+    call.backend.update(update).await.map_err(|failure| problem(failure, is_conditional))
 }
 
-fn problem(failure: Failure) -> Problem {
+/// A 412 has no context, which would replace a value that the client has not read.
+pub(super) fn not_met(version: Version) -> Page {
+    let detail = if version.is_absent() {
+        "the key has no value; nothing was written"
+    } else {
+        "the key's current ETag fails the condition; nothing was written: read the key again"
+    };
+    with_etag(precondition_failed(detail), version)
+}
+
+fn problem(failure: Failure, is_conditional: bool) -> Problem {
     let mut problem = Problem::from(failure);
     if problem.outcome == Outcome::Unknown {
-        problem.detail +=
-            "; the write may still take effect, so read the key: a retry could get 412 because of it";
+        problem.detail += "; the write may still take effect, so read the key: ";
+        problem.detail += if is_conditional {
+            "a retry could get 412 because of it"
+        } else {
+            "a retry could apply it twice"
+        };
     }
     problem
 }
@@ -79,7 +92,7 @@ mod tests {
 
     #[test]
     fn an_unknown_outcome_invites_no_retry() {
-        let problem = problem(Failure::OutcomeUnknown { needed: 2, reached: 1 });
+        let problem = problem(Failure::OutcomeUnknown { needed: 2, reached: 1 }, true);
         assert_eq!((problem.status.as_u16(), problem.outcome), (504, Outcome::Unknown));
         assert!(!problem.into_page().headers().contains_key(RETRY_AFTER));
     }

@@ -19,6 +19,7 @@ use super::form::{
     self, CONTEXT, Page, Problem, charged_page, json_page, page, with_context, with_header, with_status,
 };
 use super::headers::prefers_multipart;
+use super::types::{self, Kind};
 use super::upload::Upload;
 use super::{Call, conditional, watch};
 use crate::gateway::access::Access;
@@ -41,10 +42,11 @@ impl Call {
     }
 }
 
-/// `hung_up` ends a long poll early.
+/// Reads a key of this kind or, without one, as bytes. `hung_up` ends a long poll early.
 pub(super) async fn get(
     call: &Call,
     key: Key,
+    kind: Option<Kind>,
     headers: &HeaderMap,
     hung_up: impl Future<Output = ()>,
 ) -> Result<Page, Problem> {
@@ -53,7 +55,7 @@ pub(super) async fn get(
         let end = async {
             tokio::select! { () = timeout => {}, () = closing => {}, () = hung_up => {} }
         };
-        Box::pin(await_change(call, key, headers, end)).await?
+        Box::pin(await_change(call, key, kind, headers, end)).await?
     } else {
         let got = call.read(key).await?;
         let is_known = etag::is_known(Version::of(&got), headers);
@@ -61,7 +63,13 @@ pub(super) async fn get(
     };
     let tag = Version::of(&got);
     // An error takes precedence over a failed precondition.
-    let page = match (!is_known).then(|| represent(call, &got, headers)) {
+    let document = match types::document(call, kind, &got) {
+        Ok(document) => document,
+        // Without a context, which would replace a value that the client has not read.
+        Err(problem) => return Ok(with_etag(problem.into_page(), tag)),
+    };
+    let page = || document.map_or_else(|| represent(call, &got, headers), |document| document.page());
+    let page = match (!is_known).then(page) {
         Some(error) if !error.status().is_success() => error,
         _ if !etag::is_expected(tag, headers) => {
             precondition_failed("the key's ETag does not match If-Match; read it without that header")
@@ -76,6 +84,7 @@ pub(super) async fn get(
 async fn await_change(
     call: &Call,
     key: Key,
+    kind: Option<Kind>,
     headers: &HeaderMap,
     end: impl Future<Output = ()>,
 ) -> Result<(Got, bool), Failure> {
@@ -90,7 +99,8 @@ async fn await_change(
         } else {
             *first.get_or_insert(tag) == tag
         };
-        if has_ended || !is_known || !etag::is_expected(tag, headers) {
+        let is_refused = || !etag::is_expected(tag, headers) || types::document(call, kind, &got).is_err();
+        if has_ended || !is_known || is_refused() {
             return Ok((got, is_known));
         }
         drop(got);

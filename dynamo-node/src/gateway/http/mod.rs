@@ -5,6 +5,7 @@
 //! | module | purpose |
 //! |---|---|
 //! | `key`, `etag`, `conditional`, `watch` | one key, its preconditions, conditional writes and long polls |
+//! | `types` | counters, sets and maps |
 //! | `bulk`, `lines` | many keys, and the streamed answer |
 //! | `query`, `headers`, `upload` | the parts of a request |
 //! | `form` | the shapes of answers |
@@ -19,6 +20,7 @@ mod key;
 mod lines;
 mod query;
 mod socket;
+mod types;
 mod upload;
 mod watch;
 
@@ -50,6 +52,7 @@ use tokio::time::{interval, sleep};
 use self::form::{Failed, Page, Problem, page, with_header};
 use self::query::Query;
 use self::socket::Socket;
+use self::types::Kind;
 use self::upload::Upload;
 pub(super) use self::watch::Watches;
 use super::access::{Access, Caller, Proof};
@@ -231,16 +234,41 @@ async fn route(
     };
     let named = |key: &str| form::key(percent_decode_str(key).collect());
     let method = if head.method == Method::HEAD { "GET" } else { head.method.as_str() };
+    if let ["v1", "buckets", bucket, segment, key] = path.as_slice()
+        && let Some(kind) = Kind::of_segment(segment)
+    {
+        return match method {
+            "GET" => {
+                let call = call(bucket, Access::Read, &["r", "wait"]).await?;
+                key::get(&call, named(key)?, Some(kind), &head.headers, hung_up).await
+            }
+            "POST" => {
+                let call = call(bucket, Access::Write, &["r", "w", "ttl", "keep_ttl"]).await?;
+                Box::pin(types::update(&call, named(key)?, kind, &head.headers, body)).await
+            }
+            "DELETE" => {
+                let call = call(bucket, Access::Write, &["r", "w"]).await?;
+                Box::pin(types::delete(&call, named(key)?, kind, &head.headers)).await
+            }
+            _ => Ok(not_allowed("GET, HEAD, POST, DELETE")),
+        };
+    }
     let allowed = match (method, path.as_slice()) {
         ("GET", ["openapi.json"] | ["v1", "openapi.json"]) => return Ok(page("application/json", OPENAPI)),
         ("GET", ["v1", "buckets"]) => return buckets(backend, &caller),
         ("GET", ["v1", "buckets", bucket, "keys"]) => {
             return bulk::list(
-                call(bucket, Access::Read, &["prefix", "after", "limit", "values", "r"]).await?,
+                call(bucket, Access::Read, &["prefix", "after", "limit", "values", "collections", "r"])
+                    .await?,
             );
         }
         ("POST", ["v1", "buckets", bucket, "read"]) => {
-            return bulk::each_line(call(bucket, Access::Read, &["r"]).await?, Access::Read, body).await;
+            return bulk::each_line(
+                call(bucket, Access::Read, &["r", "collections"]).await?,
+                Access::Read,
+                body,
+            )
+            .await;
         }
         ("POST", ["v1", "buckets", bucket, "write"]) => {
             headers::refuse_conditions(&head.headers)?;
@@ -251,6 +279,7 @@ async fn route(
             return key::get(
                 &call(bucket, Access::Read, &["r", "all", "wait"]).await?,
                 named(key)?,
+                None,
                 &head.headers,
                 hung_up,
             )
@@ -286,11 +315,15 @@ async fn route(
             return Err(Problem { status: StatusCode::NOT_FOUND, ..problem });
         }
     };
+    Ok(not_allowed(allowed))
+}
+
+fn not_allowed(allowed: &str) -> Page {
     let problem = Problem {
         status: StatusCode::METHOD_NOT_ALLOWED,
         ..Problem::malformed(format!("method not allowed; this path supports {allowed}"))
     };
-    Ok(with_header(problem.into_page(), ALLOW, allowed))
+    with_header(problem.into_page(), ALLOW, allowed)
 }
 
 fn buckets(backend: &Backend, caller: &Caller) -> Result<Page, Problem> {

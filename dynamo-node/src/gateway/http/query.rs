@@ -11,13 +11,16 @@ use super::form::{self, Problem};
 const WAIT_MAX: Duration = Duration::from_mins(10);
 
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent flags")]
 pub(super) struct Query {
     pub(super) r: Option<u8>,
     pub(super) w: Option<u8>,
     pub(super) ttl_ms: Option<u64>,
+    pub(super) keeps_ttl: bool,
     pub(super) wait: Option<Duration>,
     pub(super) all: bool,
     pub(super) values: bool,
+    pub(super) collections: bool,
     pub(super) prefix: Vec<u8>,
     pub(super) after: Option<Key>,
     pub(super) limit: Option<usize>,
@@ -59,8 +62,10 @@ impl Query {
                         .ok_or("the maximum is 10m")?,
                 );
             }
+            "keep_ttl" => self.keeps_ttl = flag()?,
             "all" => self.all = flag()?,
             "values" => self.values = flag()?,
+            "collections" => self.collections = flag()?,
             "after" => self.after = Some(form::key(bytes).map_err(|problem| problem.detail)?),
             _ => self.prefix = bytes,
         }

@@ -1,0 +1,121 @@
+//! Counters, sets and maps: `/counters/KEY`, `/sets/KEY` and `/maps/KEY`.
+
+mod document;
+mod request;
+
+use hyper::{HeaderMap, StatusCode};
+use serde_json::{Map, Value};
+use shared::key::Key;
+use shared::wire::types::DataType;
+use shared::wire::update::{
+    Convergent, Expiry, Operation, OperationError, Output, TtlCondition, Update, Version,
+};
+
+pub(super) use self::document::{document, line};
+use super::etag::with_etag;
+use super::form::{Page, Problem, json_page};
+use super::upload::Upload;
+use super::{Call, conditional, key};
+
+/// The type that a route is for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    Counter,
+    Set,
+    Map,
+}
+
+impl Kind {
+    pub(super) fn of_segment(segment: &str) -> Option<Self> {
+        [Self::Counter, Self::Set, Self::Map].into_iter().find(|kind| kind.segment() == segment)
+    }
+
+    fn of_collection(held: DataType) -> Option<Self> {
+        match held {
+            DataType::Set => Some(Self::Set),
+            DataType::Map => Some(Self::Map),
+            _ => None,
+        }
+    }
+
+    fn segment(self) -> &'static str {
+        match self {
+            Self::Counter => "counters",
+            Self::Set => "sets",
+            Self::Map => "maps",
+        }
+    }
+}
+
+/// Applies the whole body or nothing. Without a precondition it converges, where the bucket allows that.
+pub(super) async fn update(
+    call: &Call,
+    key: Key,
+    kind: Kind,
+    headers: &HeaderMap,
+    body: Upload,
+) -> Result<Page, Problem> {
+    let preconditions = conditional::preconditions(call, headers)?;
+    let (text, _charge) = body.value(request::BODY_BYTES_MAX).await?;
+    let mut operations = request::parse(kind, text.as_bytes()).map_err(Problem::malformed)?;
+    let names: Vec<_> = operations.iter().map(result_name).collect();
+    let expiry = call.query.ttl_ms.map(|ms| Expiry::from_time_to_live_ms(Some(ms)));
+    let condition = if call.query.keeps_ttl { TtlCondition::HasNoTtl } else { TtlCondition::Always };
+    operations.extend(expiry.map(|expiry| Operation::Expire(expiry, condition)));
+
+    let mut quorums = Convergent::default();
+    (quorums.r, quorums.w) = (call.query.r, call.query.w);
+    let mut update = Update::new(call.bucket.id, key, operations);
+    (update.preconditions, update.convergent, update.is_all_or_nothing) =
+        (preconditions, Some(quorums), true);
+    let updated = conditional::send(call, update).await?;
+    if !updated.is_applied {
+        return Ok(conditional::not_met(updated.version));
+    }
+
+    let mut counts = Map::new();
+    if kind != Kind::Counter {
+        counts.extend(["added", "removed"].map(|name| (name.to_owned(), 0.into())));
+    }
+    let outputs: Result<Vec<_>, _> = updated.results.into_iter().collect();
+    for (name, output) in names.into_iter().zip(outputs.map_err(|error| rejected(call, error))?) {
+        if let Output::Integer(count) = output {
+            counts.insert(name.to_owned(), count.into());
+        }
+    }
+    let version = Some(updated.version).filter(|version| *version != Version::unknown());
+    Ok(version.into_iter().fold(json_page(&Value::Object(counts)), with_etag))
+}
+
+fn result_name(operation: &Operation) -> &'static str {
+    match operation {
+        Operation::Increment(_) => "value",
+        Operation::AddMembers(_) | Operation::SetFields(_) => "added",
+        Operation::RemoveMembers(_) | Operation::RemoveFields(_) => "removed",
+        _ => "size",
+    }
+}
+
+/// Deletes the key, unless a read finds another type.
+pub(super) async fn delete(call: &Call, key: Key, kind: Kind, headers: &HeaderMap) -> Result<Page, Problem> {
+    document(call, Some(kind), &call.read(key.clone()).await?)?;
+    key::put(call, key, headers, None).await
+}
+
+/// The key's type, size or bucket does not allow the request.
+fn rejected(call: &Call, error: OperationError) -> Problem {
+    let bucket = &call.name;
+    let route = |segment| format!("use /v1/buckets/{bucket}/{segment}/KEY");
+    let advice = match error {
+        OperationError::WrongType(held) => route(Kind::of_collection(held).map_or("keys", Kind::segment)),
+        OperationError::TooManyEntries { .. } | OperationError::CollectionTooLarge { .. } => {
+            "remove entries first, or split the collection over several keys".to_owned()
+        }
+        OperationError::BucketKeepsSiblings => {
+            format!("use another bucket, or run `dynamo-ctl bucket set {bucket} --conflicts lww`")
+        }
+        OperationError::Overflow => "a counter is a signed 64-bit integer".to_owned(),
+        _ => route("keys"),
+    };
+    Problem::new(StatusCode::CONFLICT, error.code(), format!("{error}; nothing was changed: {advice}"))
+}
