@@ -9,7 +9,8 @@ use shared::id::{BucketId, RequestId};
 use shared::key::{Key, Value};
 use shared::wire;
 use shared::wire::client::{Get, Got, Put, Written};
-use shared::wire::rpc::{Answer, Request, Response, Verb};
+use shared::wire::rpc::{Answer, Options, Request, Response, Verb};
+use shared::wire::update::Contents;
 use tokio::time::Instant;
 
 /// As long as a client waits.
@@ -39,6 +40,17 @@ impl Door {
         }
     }
 
+    /// Reads a key of any type at the bucket's R.
+    pub(crate) async fn contents(&self, key: &Key) -> Result<Contents, Failure> {
+        let get = Get { bucket: self.bucket, key: key.clone(), r: None, strict: None };
+        let mut options = Options::default();
+        options.reads_collections = true;
+        match self.ask_with(Verb::Get(get), options).await? {
+            Answer::Got(got) => Ok(Contents::of(&got.siblings)),
+            other => panic!("{other:?}"),
+        }
+    }
+
     /// Writes a key at the cluster's W.
     pub(crate) async fn put(&self, key: &str, value: &str) -> Result<Written, Failure> {
         let put = Put {
@@ -58,15 +70,20 @@ impl Door {
     }
 
     async fn ask(&self, verb: Verb) -> Result<Answer, Failure> {
+        self.ask_with(verb, Options::default()).await
+    }
+
+    async fn ask_with(&self, verb: Verb, options: Options) -> Result<Answer, Failure> {
         let mut id = [0; 16];
         getrandom::fill(&mut id).unwrap();
         let sent = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
-        let request = Request::new(
+        let mut request = Request::new(
             RequestId(u128::from_be_bytes(id)),
             u64::try_from(sent.as_millis()).unwrap(),
             u32::try_from(TIMEOUT.as_millis()).unwrap(),
             verb,
         );
+        request.options = options;
         // The node's own words come first, also when they come at the last moment.
         let deadline = Instant::now() + TIMEOUT * 2;
         let answer = self.connection.ask(wire::encode(&request), deadline).await.unwrap();

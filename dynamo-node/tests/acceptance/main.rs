@@ -16,6 +16,7 @@
 //! | [`damage`] | records and tables rot on a node's disk |
 //! | [`opening`] | parts of a node's store are gone or damaged when it starts |
 //! | [`conditional`] | nodes are killed, paused and added while clients race with conditional writes |
+//! | [`types`] | the network splits, and nodes are killed and paused, while clients change counters, sets and maps |
 //! | [`conflicts`] | clients do not read what they replace, or two sides do not meet |
 //! | [`refusals`] | an administrator asks for what cannot be |
 //!
@@ -53,5 +54,6 @@ mod ring;
 mod shoppers;
 mod steward;
 mod timeline;
+mod types;
 mod under_load;
 mod zone;

@@ -15,7 +15,7 @@ const IDLE: Duration = Duration::from_secs(30);
 /// Decides whether to drop a packet, from the numbers of its two nodes (the lower first) and its size.
 type Filter = Box<dyn FnMut([usize; 2], usize) -> bool + Send>;
 
-/// Carries all UDP traffic of a cluster. Packets from and to tools always pass.
+/// Carries all UDP traffic of a cluster. Packets from and to tools pass, unless the tools are [confined](Self::confine_tools).
 pub struct Relay(Arc<Mutex<State>>);
 
 struct State {
@@ -24,13 +24,20 @@ struct State {
     /// The socket that represents each node and tool to the others.
     proxies: HashMap<SocketAddr, Arc<UdpSocket>>,
     filter: Filter,
+    /// The only nodes that tools reach, if they are confined.
+    tools_reach: Option<Vec<usize>>,
 }
 
 impl Relay {
     /// Restarts the nodes on new ports, and takes over the addresses that they advertise.
     pub fn insert(cluster: &mut Cluster) -> Self {
         let advertised = cluster.addresses().to_vec();
-        let state = State { nodes: Vec::new(), proxies: HashMap::new(), filter: Box::new(|_, _| false) };
+        let state = State {
+            nodes: Vec::new(),
+            proxies: HashMap::new(),
+            filter: Box::new(|_, _| false),
+            tools_reach: None,
+        };
         let relay = Self(Arc::new(Mutex::new(state)));
         for (n, &address) in (1..).zip(&advertised) {
             cluster.kill9(n);
@@ -51,8 +58,20 @@ impl Relay {
         self.state().filter = Box::new(filter);
     }
 
+    /// Cuts these nodes off from the others.
+    pub fn split(&self, side: &[usize]) {
+        let side = side.to_vec();
+        self.drop_if(move |[one, other], _| side.contains(&one) != side.contains(&other));
+    }
+
+    /// Lets tools and clients reach only these nodes at their advertised addresses.
+    pub fn confine_tools(&self, nodes: &[usize]) {
+        self.state().tools_reach = Some(nodes.to_vec());
+    }
+
     /// Lets all packets pass.
     pub fn heal(&self) {
+        self.state().tools_reach = None;
         self.drop_if(|_, _| false);
     }
 
@@ -84,9 +103,14 @@ impl Relay {
     fn forward(&self, packet: &[u8], from: SocketAddr, to: SocketAddr) {
         let mut state = self.state();
         let number = |address| Some(state.nodes.iter().position(|node| *node == address)? + 1);
-        if let Some((one, other)) = number(from).zip(number(to))
-            && (state.filter)([one.min(other), one.max(other)], packet.len())
-        {
+        let is_dropped = match (number(from), number(to)) {
+            (Some(one), Some(other)) => (state.filter)([one.min(other), one.max(other)], packet.len()),
+            (Some(node), None) | (None, Some(node)) => {
+                state.tools_reach.as_ref().is_some_and(|nodes| !nodes.contains(&node))
+            }
+            (None, None) => false,
+        };
+        if is_dropped {
             return;
         }
         let source =
