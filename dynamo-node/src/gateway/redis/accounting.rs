@@ -19,15 +19,15 @@ const PROBES: &str =
 
 /// Commands of Redis that the command table does not mention. Any other name may be a misplaced secret, and is counted as `unknown`.
 const OTHER_COMMANDS: &str = "bitcount bitpos blmove blmpop brpoplpush bzpopmax bzpopmin debug dump geodist geopos geosearch getbit \
-    hexpire hrandfield hstrlen lastsave latency lcs linsert lmpop lpos lpushx migrate module object pfmerge psync pubsub punsubscribe \
-    randomkey restore rpoplpush rpushx smismember smove sort spublish srandmember ssubscribe sync unsubscribe xack xautoclaim xclaim \
+    hexpire lastsave latency lcs linsert lmpop lpos lpushx migrate module object pfmerge psync pubsub punsubscribe \
+    randomkey restore rpoplpush rpushx sort spublish ssubscribe sync unsubscribe xack xautoclaim xclaim \
     xdel xgroup xinfo xlen xpending xreadgroup xrevrange xtrim zcount zinterstore zmscore zpopmax zremrangebyrank zremrangebyscore \
     zrevrange zrevrangebyscore zrevrank zunionstore";
 
 /// The codes that error replies carry in brackets.
-const CODES: &str = "bad-quorum busy conflict context-foreign context-forged deadline-passed full left malformed no-majority \
-    not-authorised outcome-unknown partition-unreachable quorum-not-met rate-limited refused siblings-too-large stopping store-failed \
-    too-many-siblings unknown-bucket value-too-long waiting";
+const CODES: &str = "bad-quorum bucket-keeps-siblings busy collection-too-large conflict context-foreign context-forged \
+    deadline-passed full left malformed no-majority not-authorised outcome-unknown partition-unreachable quorum-not-met rate-limited \
+    refused siblings-too-large stopping store-failed too-many-siblings unknown-bucket value-too-long waiting";
 
 fn find(list: &'static str, word: &[u8]) -> Option<&'static str> {
     list.split(' ').find(|known| known.as_bytes().eq_ignore_ascii_case(word))
@@ -122,6 +122,7 @@ fn error_code(command: &str, text: &str) -> Option<&'static str> {
         _ if find(PROBES, command.as_bytes()).is_some() => return None,
         "NOAUTH" => code::UNAUTHENTICATED,
         "OOM" => code::OVER_QUOTA,
+        "WRONGTYPE" => "wrong-type",
         "SIBLINGS" => code::SIBLINGS,
         _ if text.starts_with("ERR unknown command") || text.contains(" is not supported") => {
             code::REFUSED_COMMAND

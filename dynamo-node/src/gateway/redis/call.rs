@@ -3,10 +3,13 @@
 use bytes::Bytes;
 use dynamo_core::update::Draft;
 use shared::error::Failure;
+use shared::id::Name;
 use shared::key::Key;
+use shared::wire::types::DataType;
 use shared::wire::update::{Operation, OperationError, Output};
 
 use super::codec::{Error, OK, Outcome, Reply};
+use super::collections::{Algebra, View};
 use super::database::siblings;
 use super::expiry::Unit;
 
@@ -21,7 +24,7 @@ pub(super) struct Call {
 }
 
 /// How a result becomes a reply.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(super) enum Format {
     /// A flag is 1 or 0.
     Plain,
@@ -29,8 +32,11 @@ pub(super) enum Format {
     Status,
     /// The reply to TYPE.
     Type,
+    /// A key of another type is nil, as in MGET.
+    StringOrNil,
     /// The reply to TTL and its variants.
     Time(Unit),
+    Collection(View),
 }
 
 /// How the replies for a command's keys become one.
@@ -39,6 +45,7 @@ pub(super) enum Combine {
     Last,
     Array,
     Sum,
+    Sets(Algebra),
 }
 
 impl From<Operation> for Call {
@@ -48,28 +55,63 @@ impl From<Operation> for Call {
 }
 
 impl Call {
-    pub(super) fn apply(&self, key: &Key, draft: &mut Draft) -> Outcome {
-        self.reply(key, draft.apply(&self.operation), draft.now_ms())
+    /// The bucket and the key are for error messages.
+    pub(super) fn apply(&self, bucket: &Name, key: &Key, draft: &mut Draft) -> Outcome {
+        self.reply(bucket, key, draft.apply(&self.operation), draft.now_ms())
     }
 
-    pub(super) fn reply(&self, key: &Key, result: Result<Output, OperationError>, now_ms: u64) -> Outcome {
-        let output = result.map_err(|error| match error {
-            OperationError::Siblings(count) => siblings(key, count),
-            OperationError::TooLong { bytes, max } => Failure::ValueTooLong { bytes, max }.into(),
-            error => Error::new(error),
-        })?;
-        Ok(match (output, self.format) {
+    pub(super) fn reply(
+        &self,
+        bucket: &Name,
+        key: &Key,
+        result: Result<Output, OperationError>,
+        now_ms: u64,
+    ) -> Outcome {
+        let output = match (result, &self.format) {
+            (Err(OperationError::WrongType(_)), Format::StringOrNil) => Output::Absent,
+            (result, _) => result.map_err(|error| explain(error, bucket, key))?,
+        };
+        Ok(match (output, &self.format) {
+            (output, Format::Collection(view)) => return view.reply(output),
             (Output::Expires(at_ms), Format::Time(unit)) => {
                 Reply::Integer(at_ms.map_or(-1, |at_ms| unit.express(at_ms, now_ms)))
             }
             (Output::Absent, Format::Time(_)) => Reply::Integer(-2),
-            (Output::Flag(exists), Format::Type) => Reply::Status(if exists { "string" } else { "none" }),
+            (Output::Type(data_type), _) => Reply::Status(type_name(data_type)),
+            (Output::Absent, Format::Type) => Reply::Status("none"),
             (Output::Flag(true), Format::Status) => OK,
             (Output::Flag(flag), Format::Plain) => Reply::Integer(flag.into()),
             (Output::Integer(number), _) => Reply::Integer(number),
             (Output::Value(value), _) => Reply::Bulk(value.0),
             _ => Reply::Null,
         })
+    }
+}
+
+/// What Redis calls a type.
+pub(super) fn type_name(data_type: DataType) -> &'static str {
+    match data_type {
+        DataType::Set => "set",
+        DataType::Map => "hash",
+        _ => "string",
+    }
+}
+
+fn explain(error: OperationError, bucket: &Name, key: &Key) -> Error {
+    match error {
+        OperationError::Siblings(count) => siblings(key, count),
+        OperationError::TooLong { bytes, max } => Failure::ValueTooLong { bytes, max }.into(),
+        OperationError::WrongType(_) => Error::wrong_type(),
+        OperationError::TooManyEntries { .. } | OperationError::CollectionTooLarge { .. } => {
+            Error::new(format_args!(
+                "{error}; the command wrote nothing: remove entries from {key}, or spread them over several keys [collection-too-large]"
+            ))
+        }
+        OperationError::BucketKeepsSiblings => Error::new(format_args!(
+            "bucket {bucket} keeps siblings, so it cannot hold sets or hashes; the command wrote nothing: select another \
+             database, or run `dynamo-ctl bucket set {bucket} --conflicts lww` [bucket-keeps-siblings]"
+        )),
+        error => Error::new(error),
     }
 }
 
@@ -80,6 +122,7 @@ impl Combine {
         Ok(match self {
             Self::Last => replies.pop().unwrap_or(Reply::Null),
             Self::Array => Reply::Array(replies),
+            Self::Sets(algebra) => algebra.of(replies),
             Self::Sum => Reply::number(replies.iter().filter(|reply| **reply == Reply::Integer(1)).count()),
         })
     }

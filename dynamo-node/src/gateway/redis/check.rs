@@ -33,6 +33,7 @@ pub(super) fn check(database: &Database, command: &Command, words: &[Bytes]) -> 
         _ if matches!(command.run, Run::Script) => eval::split(words).map(drop),
         _ if matches!(command.run, Run::Key(_) | Run::Keys(..)) => command
             .calls(words)?
+            .0
             .iter()
             .filter_map(|(_, call)| call.operation.value())
             .try_for_each(|value| fits(&value.0)),

@@ -22,7 +22,12 @@ pub(super) enum Reply {
     Line(String),
     /// An error that a script returns, or one inside an array.
     Error(Error),
-    Map(Vec<(&'static str, Reply)>),
+    /// An array in RESP2.
+    Set(Vec<Bytes>),
+    /// A flat array in RESP2.
+    Map(Vec<(Bytes, Reply)>),
+    /// An array of pairs in RESP3, and a flat one in RESP2.
+    Pairs(Vec<(Bytes, Reply)>),
 }
 
 pub(super) const OK: Reply = Reply::Status("OK");
@@ -40,12 +45,20 @@ impl Reply {
                 Self::Bulk(bytes) => bytes.len(),
                 Self::Line(text) | Self::Error(Error(text)) => text.len(),
                 Self::Array(all) => all.iter().map(Self::size).sum(),
+                Self::Set(members) => members.iter().map(|member| size_of::<Bytes>() + member.len()).sum(),
+                Self::Map(all) | Self::Pairs(all) => {
+                    all.iter().map(|(name, value)| size_of::<Bytes>() + name.len() + value.size()).sum()
+                }
                 _ => 0,
             }
     }
 
     pub(super) fn text(text: impl Into<String>) -> Self {
         Self::Bulk(text.into().into())
+    }
+
+    pub(super) fn map(all: impl IntoIterator<Item = (&'static str, Self)>) -> Self {
+        Self::Map(all.into_iter().map(|(name, value)| (name.into(), value)).collect())
     }
 
     pub(super) fn number(number: impl TryInto<i64>) -> Self {
@@ -60,6 +73,14 @@ impl Error {
 
     pub(super) fn syntax() -> Self {
         Self::new("syntax error")
+    }
+
+    pub(super) fn arity(command: &str) -> Self {
+        Self::new(format_args!("wrong number of arguments for '{command}' command"))
+    }
+
+    pub(super) fn wrong_type() -> Self {
+        Self("WRONGTYPE Operation against a key holding the wrong kind of value".to_owned())
     }
 }
 
@@ -126,10 +147,20 @@ pub(super) fn encode(output: &mut Buffer, outcome: Outcome, is_resp3: bool) {
             line('*', &all.len());
             all.into_iter().for_each(|reply| encode(output, Ok(reply), is_resp3));
         }
-        Ok(Reply::Map(all)) => {
+        Ok(Reply::Set(members)) => {
+            line(if is_resp3 { '~' } else { '*' }, &members.len());
+            members.into_iter().for_each(|member| encode(output, Ok(Reply::Bulk(member)), is_resp3));
+        }
+        Ok(Reply::Pairs(all)) if is_resp3 => {
+            line('*', &all.len());
+            for (name, value) in all {
+                encode(output, Ok(Reply::Array(vec![Reply::Bulk(name), value])), is_resp3);
+            }
+        }
+        Ok(Reply::Map(all) | Reply::Pairs(all)) => {
             let (kind, count) = if is_resp3 { ('%', all.len()) } else { ('*', 2 * all.len()) };
             line(kind, &count);
-            for reply in all.into_iter().flat_map(|(name, value)| [Reply::text(name), value]) {
+            for reply in all.into_iter().flat_map(|(name, value)| [Reply::Bulk(name), value]) {
                 encode(output, Ok(reply), is_resp3);
             }
         }
@@ -158,7 +189,7 @@ mod tests {
     #[test]
     fn maps_and_nulls_follow_the_protocol_version_and_errors_stay_on_one_line() {
         assert_eq!(
-            encoded(&Ok(Reply::Map(vec![("a", Reply::Null)]))),
+            encoded(&Ok(Reply::map([("a", Reply::Null)]))),
             "*2\r\n$1\r\na\r\n$-1\r\n%1\r\n$1\r\na\r\n_\r\n"
         );
         assert_eq!(encoded(&Err(Error::new("a\r\n+OK"))), "-ERR a  +OK\r\n".repeat(2));

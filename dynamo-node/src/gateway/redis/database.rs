@@ -12,6 +12,7 @@ use shared::key::{Key, Value};
 use shared::map::ConflictPolicy;
 use shared::token::Token;
 use shared::wire::client::Got;
+use shared::wire::types::DataType;
 use shared::wire::update::Version;
 use tokio::time::Instant;
 
@@ -139,9 +140,9 @@ impl Database {
         Ok(Some(got))
     }
 
-    /// The only value. The client is not taken to have seen it.
+    /// The only value; none for a collection. The client is not taken to have seen it.
     pub(super) async fn peek(&self, key: &Key) -> Result<Option<Entry>, Error> {
-        self.look(key).await?.as_ref().map_or(Ok(None), |got| only(key, got))
+        self.look(key).await?.filter(|got| !is_collection(got)).map_or(Ok(None), |got| only(key, &got))
     }
 
     pub(super) fn has_seen(&self, key: &Key, context: Context) {
@@ -238,6 +239,10 @@ impl Database {
             })
             .map(|bucket| Token::of(bucket.id, key))
     }
+}
+
+pub(super) fn is_collection(got: &Got) -> bool {
+    DataType::of(got).is_some_and(DataType::is_collection)
 }
 
 fn only(key: &Key, got: &Got) -> Result<Option<Entry>, Error> {

@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use bytes::Bytes;
 use shared::wire::clients::Port;
 use shared::wire::slowlog::{SlowLogQuery, SlowRequest};
+use shared::wire::types::Collection;
 
 use super::codec::{Error, OK, Outcome, Reply, integer, keyword};
 use super::database::{Database, key_of};
@@ -112,7 +113,7 @@ fn slow_entry(entry: SlowRequest) -> Reply {
     ])
 }
 
-/// The length of the key and of all its siblings, as a bucket's usage counts it.
+/// The length of the key and of all its siblings, or of the entries of its collection.
 pub(super) async fn memory(database: &Database, words: &[Bytes]) -> Outcome {
     let Some((_, rest)) = words.split_first().filter(|(verb, _)| keyword(verb) == "USAGE") else {
         return Err(Error::new("only MEMORY USAGE is supported; see INFO memory"));
@@ -124,5 +125,9 @@ pub(super) async fn memory(database: &Database, words: &[Bytes]) -> Outcome {
     }
     let key = key_of(rest)?;
     let got = database.look(&key).await?.filter(|got| !matches!(Found::of(got), Found::Nothing));
-    Ok(got.map_or(Reply::Null, |got| Reply::number(key.as_bytes().len() + value_bytes(&got))))
+    Ok(got.map_or(Reply::Null, |got| {
+        let collection = got.siblings.iter().find_map(Collection::of);
+        let bytes = collection.map_or_else(|| value_bytes(&got), |collection| collection.bytes());
+        Reply::number(key.as_bytes().len() + bytes)
+    }))
 }

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use bytes::Bytes;
 use dynamo_core::update::Draft;
+use shared::id::Name;
 use shared::key::Key;
 
 use super::call::Combine;
@@ -117,7 +118,7 @@ impl Eval {
                     }
                     has_used_key = true;
                 }
-                Ok(call(command, words, &mut changed))
+                Ok(call(&self.database.name, command, words, &mut changed))
             })?;
         *draft = changed;
         Ok(reply)
@@ -141,14 +142,17 @@ impl Eval {
     }
 }
 
-fn call(command: &Command, words: &[Bytes], draft: &mut Draft) -> Outcome {
+fn call(bucket: &Name, command: &Command, words: &[Bytes], draft: &mut Draft) -> Outcome {
     match command.name {
         "ping" | "echo" => server::ping(words),
         "time" => {
             let parts = [draft.now_ms() / 1000, draft.now_ms() % 1000 * 1000];
             Ok(Reply::Array(parts.map(|part| Reply::text(part.to_string())).into()))
         }
-        _ => command.combine().of(command.calls(words)?.iter().map(|(key, call)| call.apply(key, draft))),
+        _ => {
+            let (calls, combine) = command.calls(words)?;
+            combine.of(calls.iter().map(|(key, call)| call.apply(bucket, key, draft)))
+        }
     }
 }
 

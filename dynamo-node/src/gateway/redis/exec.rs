@@ -16,6 +16,7 @@ use super::codec::{self, BYTES_MAX, Error, Outcome, Reply};
 use super::database::Database;
 use super::eval::Eval;
 use super::optimistic::{self, Step};
+use super::route::Mode;
 use super::session::Session;
 use super::table::{Command, Run};
 use super::watch::Target;
@@ -74,13 +75,16 @@ impl Plan {
         if !matches!(command.run, Run::Session(_)) {
             database.may(command.access)?;
         }
+        let mut combine = Combine::Last;
         match command.run {
             Run::Session(run) => {
                 let slot = self.slots.add();
                 self.slots.fill(slot, run(session, &words));
             }
             Run::Key(_) | Run::Keys(..) => {
-                for (key, call) in command.calls(&words)? {
+                let calls;
+                (calls, combine) = command.calls(&words)?;
+                for (key, call) in calls {
                     self.add_step(&database, key, Step::Call(call));
                 }
             }
@@ -95,7 +99,7 @@ impl Plan {
             }
             Run::Database(run) => self.stages.push(Stage::Alone(self.slots.add(), run(database, words))),
         }
-        self.commands.push((self.slots.outcomes.len() - first, command.combine()));
+        self.commands.push((self.slots.outcomes.len() - first, combine));
         Ok(())
     }
 
@@ -185,8 +189,12 @@ impl Group {
             if let ([call], None) = (calls.as_slice(), expected) {
                 return Ok(Some(vec![database.call(key, call).await]));
             }
+            if expected.is_none() && !calls.iter().any(|call| call.operation.may_write()) {
+                return database.read(key, &calls).await.map(Some);
+            }
             if let Some(bucket) = database.existing_bucket().await? {
-                match database.update(bucket, key, &calls, expected).await {
+                let mode = expected.map_or(Mode::Convergent, Mode::IfVersion);
+                match database.update(bucket, key, &calls, mode).await {
                     // Too large for one update, so it is evaluated here.
                     Err(Failure::ValueTooLong { .. }) => {}
                     result => return Ok(result?),

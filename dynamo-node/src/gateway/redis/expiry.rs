@@ -1,4 +1,4 @@
-//! The commands about a value's time to live. It is part of the value, so to change it writes the value again.
+//! The commands about a key's time to live. In a plain string it is part of the value, so a change writes the value again.
 
 use bytes::Bytes;
 use dynamo_core::gateway::{Condition, Expiry};

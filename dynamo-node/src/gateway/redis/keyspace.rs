@@ -8,9 +8,11 @@ use futures_util::future::{join_all, try_join_all};
 use shared::key::Key;
 use shared::token::Token;
 use shared::wire::client::KEYS_PAGE_MAX;
+use shared::wire::types::DataType;
 use shared::wire::update::Operation;
 
 use super::AT_ONCE;
+use super::call::type_name;
 use super::codec::{BYTES_MAX, Error, OK, Outcome, Reply, integer, keyword};
 use super::database::{Database, count_of, key_of};
 use crate::gateway::access::Access;
@@ -32,8 +34,10 @@ async fn next_keys(database: &Database, walk: &mut Walk, limit: u32) -> Result<O
     Ok(keys)
 }
 
-async fn present(database: &Database, key: &Key) -> Result<bool, Error> {
-    Ok(database.look(key).await?.is_some_and(|got| !matches!(Found::of(&got), Found::Nothing)))
+/// `None`: the key is absent.
+async fn type_of(database: &Database, key: &Key) -> Result<Option<DataType>, Error> {
+    let got = database.look(key).await?.filter(|got| !matches!(Found::of(got), Found::Nothing));
+    Ok(got.map(|got| DataType::of(&got).unwrap_or(DataType::String)))
 }
 
 fn keys_of<All: FromIterator<Key>>(words: &[Bytes]) -> Result<All, Error> {
@@ -43,11 +47,7 @@ fn keys_of<All: FromIterator<Key>>(words: &[Bytes]) -> Result<All, Error> {
 pub(super) async fn exists(database: &Database, words: &[Bytes]) -> Outcome {
     let mut count = 0;
     for keys in keys_of::<Vec<_>>(words)?.chunks(AT_ONCE) {
-        count += try_join_all(keys.iter().map(|key| present(database, key)))
-            .await?
-            .into_iter()
-            .map(usize::from)
-            .sum::<usize>();
+        count += try_join_all(keys.iter().map(|key| type_of(database, key))).await?.iter().flatten().count();
     }
     Ok(Reply::number(count))
 }
@@ -109,9 +109,10 @@ pub(super) async fn keys(database: &Database, words: &[Bytes]) -> Outcome {
 /// The arguments of `SCAN`.
 pub(super) struct ScanArguments<'a> {
     cursor: u64,
-    wanted: &'a [u8],
+    pub(super) wanted: &'a [u8],
     count: u32,
-    is_string: bool,
+    /// In lower case.
+    pub(super) type_name: Option<String>,
 }
 
 pub(super) fn parse_scan(words: &[Bytes]) -> Result<ScanArguments<'_>, Error> {
@@ -121,7 +122,7 @@ pub(super) fn parse_scan(words: &[Bytes]) -> Result<ScanArguments<'_>, Error> {
         .and_then(|cursor| u64::try_from(cursor).ok())
         .filter(|cursor| *cursor <= 1 << CURSOR_BITS);
     let cursor = cursor.ok_or_else(|| Error::new("invalid cursor"))?;
-    let (mut wanted, mut count, mut is_string) = (&b"*"[..], 10, true);
+    let (mut wanted, mut count, mut type_name) = (&b"*"[..], 10, None);
     for pair in options.chunks(2) {
         let [option, value] = pair else { return Err(Error::syntax()) };
         match keyword(option).as_str() {
@@ -129,19 +130,34 @@ pub(super) fn parse_scan(words: &[Bytes]) -> Result<ScanArguments<'_>, Error> {
             "COUNT" if integer(value)? > 0 => {
                 count = u32::try_from(integer(value)?).unwrap_or(u32::MAX).min(KEYS_PAGE_MAX - 1);
             }
-            "TYPE" => is_string = keyword(value) == "STRING",
+            "TYPE" => type_name = Some(keyword(value).to_ascii_lowercase()),
             _ => return Err(Error::syntax()),
         }
     }
-    Ok(ScanArguments { cursor, wanted, count, is_string })
+    Ok(ScanArguments { cursor, wanted, count, type_name })
 }
 
 pub(super) async fn scan(database: &Database, words: &[Bytes]) -> Outcome {
-    let ScanArguments { cursor, wanted, count, is_string } = parse_scan(words)?;
-    let (next, keys) = if is_string { page(database, cursor, count).await? } else { (0, Vec::new()) };
-    let keys =
-        keys.into_iter().filter(|key| matches(wanted, key.as_bytes())).map(|key| Reply::Bulk(key.into()));
+    let ScanArguments { cursor, wanted, count, type_name } = parse_scan(words)?;
+    let (next, mut keys) = page(database, cursor, count).await?;
+    keys.retain(|key| matches(wanted, key.as_bytes()));
+    if let Some(name) = type_name {
+        keys = of_type(database, &keys, &name).await?;
+    }
+    let keys = keys.into_iter().map(|key| Reply::Bulk(key.into()));
     Ok(Reply::Array(vec![Reply::text(next.to_string()), Reply::Array(keys.collect())]))
+}
+
+/// A listing has no types, so this reads every key.
+async fn of_type(database: &Database, keys: &[Key], name: &str) -> Result<Vec<Key>, Error> {
+    database.caller.add_cost(&database.backend, keys.len());
+    let mut found = Vec::new();
+    for keys in keys.chunks(AT_ONCE) {
+        let types = try_join_all(keys.iter().map(|key| type_of(database, key))).await?;
+        let wanted = keys.iter().zip(types).filter(|(_, held)| held.map(type_name) == Some(name));
+        found.extend(wanted.map(|(key, _)| key.clone()));
+    }
+    Ok(found)
 }
 
 /// The next cursor, and about `count` keys. Keys of one cursor stay together, so none is left out or comes twice.

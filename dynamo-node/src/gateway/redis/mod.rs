@@ -12,13 +12,14 @@
 //! | `eval`, `scripts`, `lua`, `optimistic` | scripts: their commands, storage, sandbox and commit |
 //! | `server`, `info`, `diagnostics` | commands about the server |
 //! | `accounting` | counts commands, and applies rate limits |
-//! | `strings`, `expiry`, `keyspace` | commands about a `database` |
+//! | `strings`, `collections`, `expiry`, `keyspace` | commands about a `database` |
 //! | `contexts` | what a connection has seen, in buckets that keep siblings |
 
 mod accounting;
 mod call;
 mod check;
 mod codec;
+mod collections;
 mod connection;
 mod contexts;
 mod database;

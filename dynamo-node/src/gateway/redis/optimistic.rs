@@ -8,11 +8,11 @@ use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use dynamo_core::update::{Draft, Write};
+use dynamo_core::update::{Change, Draft};
 use shared::error::Failure;
-use shared::id::BucketId;
+use shared::id::{BucketId, Name};
 use shared::key::Key;
-use shared::wire::update::{Expiry, Operation, Update, Version};
+use shared::wire::update::{Update, Version};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
@@ -50,6 +50,7 @@ type JobResult = Result<Option<Vec<Outcome>>, Error>;
 type Waiting = VecDeque<(Arc<Job>, oneshot::Sender<JobResult>)>;
 
 struct Job {
+    bucket: Name,
     key: Key,
     steps: Vec<Step>,
     expected: Option<Version>,
@@ -100,6 +101,7 @@ pub(super) async fn run(
     }
     let (deadline, held) = (Instant::now() + TIMEOUT, backend.memory.buffers.charge());
     let job = Arc::new(Job {
+        bucket: database.name.clone(),
         key: key.clone(),
         steps,
         expected,
@@ -159,7 +161,7 @@ async fn commit(
 ) -> Result<(Vec<JobResult>, Option<Duration>), Error> {
     let update = |operations| {
         let mut update = Update::new(bucket.id, key.clone(), operations);
-        update.returns_contents = true;
+        (update.returns_contents, update.is_all_or_nothing) = (true, true);
         update
     };
     let mut found = backend.update(update(Vec::new())).await?;
@@ -168,14 +170,15 @@ async fn commit(
         let contents = found.contents.ok_or_else(unexpected_response)?;
         let draft = Draft::new(contents, backend.environment(Some(bucket), found.now_ms)?);
         held.set(draft.value_bytes());
-        let (results, write) = evaluate(backend, jobs.to_vec(), draft, found.version).await?;
-        let Some(Write { value, expires_ms }) = write else { return Ok((results, None)) };
-        let operation = value.map_or(Operation::Delete, |value| {
-            Operation::Put(value, expires_ms.map_or(Expiry::Never, Expiry::At))
-        });
+        let (results, change) = evaluate(backend, jobs.to_vec(), draft, found.version).await?;
+        let Some(change) = change else { return Ok((results, None)) };
         let began = Instant::now();
         // Only a false precondition leads to another attempt, never an unknown outcome.
-        found = backend.update(update(vec![operation]).only_if(found.version.into())).await?;
+        found = backend.update(update(change.into_operations()).only_if(found.version.into())).await?;
+        // They succeeded on the draft, so only a bucket setting that has just changed can refuse one.
+        if let Some(error) = found.results.iter().find_map(|result| result.as_ref().err()) {
+            return Err(Error::new(format_args!("{error}; nothing was written")));
+        }
         if found.is_applied {
             return Ok((results, Some(began.elapsed())));
         }
@@ -187,9 +190,9 @@ async fn evaluate(
     jobs: Vec<Arc<Job>>,
     mut draft: Draft,
     version: Version,
-) -> Result<(Vec<JobResult>, Option<Write>), Error> {
+) -> Result<(Vec<JobResult>, Option<Change>), Error> {
     let work =
-        move || (jobs.iter().map(|job| job.evaluate(&mut draft, version)).collect(), draft.into_write());
+        move || (jobs.iter().map(|job| job.evaluate(&mut draft, version)).collect(), draft.into_change());
     backend.scripts.on_worker(work).await
 }
 
@@ -209,7 +212,7 @@ impl Job {
                 ));
             }
             let outcome = match step {
-                Step::Call(call) => call.apply(&self.key, &mut draft),
+                Step::Call(call) => call.apply(&self.bucket, &self.key, &mut draft),
                 Step::Script(eval) => eval.evaluate(Some(&self.key), &mut draft),
             };
             self.held.grow(codec::size(&outcome))?;

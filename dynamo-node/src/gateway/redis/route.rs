@@ -1,4 +1,4 @@
-//! Chooses how calls on one key run: as a plain read, as a plain write, or as an update that a majority decides.
+//! Chooses how calls on one key run: as a plain read, a plain write, a convergent update, or an update that a majority decides.
 
 use std::slice;
 
@@ -7,75 +7,136 @@ use dynamo_core::update::Draft;
 use shared::error::Failure;
 use shared::key::Key;
 use shared::wire::client::Got;
+use shared::wire::types::DataType;
 use shared::wire::update::{Contents, Operation, Output, SetCondition, Update, Version};
 
 use super::call::{Call, Combine};
-use super::codec::Outcome;
+use super::codec::{self, Error, Outcome};
 use super::database::Database;
 use crate::gateway::backend::Bucket;
+
+/// What an update requires.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Mode {
+    /// No majority, if the bucket and all operations allow that.
+    Convergent,
+    /// A majority.
+    Conditional,
+    /// A majority, and this version of the key.
+    IfVersion(Version),
+}
 
 impl Database {
     /// Runs one call by itself.
     pub(super) async fn call(&self, key: &Key, call: &Call) -> Outcome {
-        let (operation, calls) = (&call.operation, slice::from_ref(call));
+        let operation = &call.operation;
         if !operation.may_write() {
-            let got = self.look(key).await?;
-            let reply = call.apply(key, &mut self.draft(got.as_ref())?)?;
-            if let (Operation::Get, Some(got)) = (operation, got) {
-                self.has_seen(key, got.context);
-            }
-            return Ok(reply);
+            return Combine::Last.of(self.read(key, slice::from_ref(call)).await?.into_iter());
         }
         let bucket = if operation.may_grow() {
             Some(self.bucket_to_write().await?)
         } else {
             self.existing_bucket().await?
         };
-        let Some(bucket) = bucket else { return call.apply(key, &mut self.draft(None)?) };
-        if let Some(command) = self.plain_command(bucket, key, operation) {
-            let reads_first = command.reads_first() || returns_old(operation);
-            let got = if reads_first { self.look_before_write(key).await? } else { None };
-            // A plain write that copies the value or its TTL could undo a concurrent update.
-            let Some(got) =
-                got.as_ref().filter(|got| command != Command::Delete && is_conditionally_written(got))
-            else {
-                let reply = call.apply(key, &mut self.draft(got.as_ref())?)?;
-                return self.apply(key, command, got.as_ref(), returns_old(operation)).await.map(|()| reply);
-            };
-            // A client that has seen this version keeps its context through the change.
-            if self.seen(key).as_ref() == Some(&got.context)
-                && let Some(outcomes) =
-                    Box::pin(self.update(bucket, key, calls, Some(Version::of(got)))).await?
-            {
-                return Combine::Last.of(outcomes.into_iter());
+        let Some(bucket) = bucket else { return self.evaluate(key, call, None) };
+        let Some(command) = self.plain_command(bucket, key, operation) else {
+            return self.update_one(bucket, key, call, Mode::Convergent).await;
+        };
+        let reads_first = command.reads_first() || returns_old(operation);
+        let got = if reads_first { self.look_before_write(key).await? } else { None };
+        // A plain write that copies the value or its TTL would reset a typed key, and could undo a concurrent update.
+        match got.as_ref().filter(|_| command != Command::Delete) {
+            Some(got) if DataType::of(got).is_some() => self.change_typed(bucket, key, call, got).await,
+            Some(got) if is_conditionally_written(got) => {
+                // A client that has seen this version keeps its context through the change.
+                let mode = Mode::IfVersion(Version::of(got));
+                if self.seen(key).as_ref() == Some(&got.context)
+                    && let Some(outcomes) =
+                        Box::pin(self.update(bucket, key, slice::from_ref(call), mode)).await?
+                {
+                    return Combine::Last.of(outcomes.into_iter());
+                }
+                self.update_one(bucket, key, call, Mode::Conditional).await
+            }
+            _ => {
+                let reply = self.evaluate(key, call, got.as_ref())?;
+                self.apply(key, command, got.as_ref(), returns_old(operation)).await.map(|()| reply)
             }
         }
-        Combine::Last.of(Box::pin(self.update(bucket, key, calls, None)).await?.into_iter().flatten())
     }
 
-    /// Runs calls atomically. `None`: the key does not have the `expected` version.
+    /// Answers calls that do not write from one plain read.
+    pub(super) async fn read(&self, key: &Key, calls: &[Call]) -> Result<Vec<Outcome>, Error> {
+        let got = self.look(key).await?;
+        let (mut draft, mut outcomes) = (self.draft(got.as_ref())?, Vec::with_capacity(calls.len()));
+        let (held, mut is_seen) = (self.backend.memory.buffers.charge(), false);
+        for call in calls {
+            // The caller accounts for a single reply.
+            held.grow(outcomes.last().map_or(0, codec::size))?;
+            let outcome = call.apply(&self.name, key, &mut draft);
+            is_seen |= call.operation == Operation::Get && outcome.is_ok();
+            outcomes.push(outcome);
+        }
+        if let Some(got) = got.filter(|_| is_seen) {
+            self.has_seen(key, got.context);
+        }
+        Ok(outcomes)
+    }
+
+    /// EXPIRE, GETEX or SET KEEPTTL on a typed key.
+    async fn change_typed(&self, bucket: Bucket, key: &Key, call: &Call, got: &Got) -> Outcome {
+        let Operation::GetAndExpire(expiry) = call.operation else {
+            return self.update_one(bucket, key, call, Mode::Convergent).await;
+        };
+        let value = self.evaluate(key, call, Some(got))?;
+        let expire = Operation::Expire(expiry, Condition::Always).into();
+        self.update_one(bucket, key, &expire, Mode::Convergent).await.map(|_| value)
+    }
+
+    fn evaluate(&self, key: &Key, call: &Call, got: Option<&Got>) -> Outcome {
+        call.apply(&self.name, key, &mut self.draft(got)?)
+    }
+
+    async fn update_one(&self, bucket: Bucket, key: &Key, call: &Call, mode: Mode) -> Outcome {
+        match Box::pin(self.update(bucket, key, slice::from_ref(call), mode)).await {
+            Err(Failure::ValueTooLong { bytes, .. }) if call.operation.value().is_none() => {
+                Err(Error::new(format_args!(
+                    "arguments of {bytes} bytes are too large for a set or hash; the command wrote nothing [collection-too-large]"
+                )))
+            }
+            outcomes => Combine::Last.of(outcomes?.into_iter().flatten()),
+        }
+    }
+
+    /// Runs calls atomically. `None`: the key does not have the required version.
     pub(super) async fn update(
         &self,
         bucket: Bucket,
         key: &Key,
         calls: &[Call],
-        expected: Option<Version>,
+        mode: Mode,
     ) -> Result<Option<Vec<Outcome>>, Failure> {
-        let mut update =
+        let update =
             Update::new(bucket.id, key.clone(), calls.iter().map(|call| call.operation.clone()).collect());
-        update.preconditions.extend(expected.map(Into::into));
+        let update = match mode {
+            Mode::Convergent => update.or_convergent(),
+            Mode::Conditional => update,
+            Mode::IfVersion(version) => update.only_if(version.into()),
+        };
         let updated = self.backend.update(update).await?;
         let is_seen =
             calls.iter().zip(&updated.results).any(|(call, result)| match (&call.operation, result) {
                 (_, Err(_) | Ok(Output::Flag(false))) => false,
-                (Operation::Expire(..), _) => expected.is_some(),
+                (Operation::Expire(..), _) => matches!(mode, Mode::IfVersion(_)),
                 (operation, _) => operation.may_write() || *operation == Operation::Get,
             });
         if let Some(context) = updated.context.filter(|_| is_seen) {
             self.has_seen(key, context);
         }
-        let outcomes =
-            calls.iter().zip(updated.results).map(|(call, result)| call.reply(key, result, updated.now_ms));
+        let outcomes = calls
+            .iter()
+            .zip(updated.results)
+            .map(|(call, result)| call.reply(&self.name, key, result, updated.now_ms));
         Ok(updated.is_applied.then(|| outcomes.collect()))
     }
 

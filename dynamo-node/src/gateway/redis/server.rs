@@ -16,7 +16,7 @@ pub(super) fn ping(words: &[Bytes]) -> Outcome {
     match words {
         [] => Ok(Reply::Status("PONG")),
         [message] => Ok(Reply::Bulk(message.clone())),
-        _ => Err(Error::new("wrong number of arguments for 'ping' command")),
+        _ => Err(Error::arity("ping")),
     }
 }
 
@@ -50,7 +50,7 @@ pub(super) fn config(backend: &Backend, words: &[Bytes]) -> Outcome {
     let wanted = settings
         .into_iter()
         .filter(|(name, _)| patterns.iter().any(|pattern| matches(pattern, name.as_bytes())));
-    Ok(Reply::Map(wanted.map(|(name, value)| (name, Reply::text(value))).collect()))
+    Ok(Reply::map(wanted.map(|(name, value)| (name, Reply::text(value)))))
 }
 
 pub(super) fn command(all: &[Command], words: &[Bytes]) -> Outcome {
@@ -72,7 +72,9 @@ pub(super) fn command(all: &[Command], words: &[Bytes]) -> Outcome {
 
 fn describe(command: &Command) -> Reply {
     let flag = Reply::Status(if command.access == Access::Write { "write" } else { "readonly" });
-    let mut fields = vec![Reply::text(command.name), Reply::number(command.arity), Reply::Array(vec![flag])];
+    let flags = [flag].into_iter().chain(command.counts_keys().then_some(Reply::Status("movablekeys")));
+    let mut fields =
+        vec![Reply::text(command.name), Reply::number(command.arity), Reply::Array(flags.collect())];
     fields.extend([
         Reply::number(command.last_key.abs()),
         Reply::number(command.last_key),

@@ -207,7 +207,7 @@ impl Session {
         hello.name.map(|name| self.rename(name)).transpose()?;
         let is_resp3 = hello.is_resp3.unwrap_or(self.is_resp3);
         self.is_resp3 = is_resp3;
-        Ok(Reply::Map(vec![
+        Ok(Reply::map([
             ("server", Reply::text("redis")),
             ("version", Reply::text(REDIS_VERSION)),
             ("proto", Reply::Integer(2 + i64::from(is_resp3))),

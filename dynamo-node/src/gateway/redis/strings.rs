@@ -15,7 +15,7 @@ use shared::wire::update::{Operation, SetCondition};
 use super::AT_ONCE;
 use super::call::{Call, Format};
 use super::codec::{BYTES_MAX, Error, OK, Outcome, Reply, integer, keyword};
-use super::database::{Database, key_of, value_of};
+use super::database::{Database, is_collection, key_of, value_of};
 use super::expiry::{Unit, life_of};
 use crate::gateway::backend::Found;
 
@@ -124,6 +124,9 @@ pub(super) async fn set_many(database: &Database, words: &[Bytes]) -> Outcome {
 pub(super) async fn get_siblings(database: &Database, words: &[Bytes]) -> Outcome {
     let key = key_of(words)?;
     let Some(got) = database.look(&key).await? else { return Ok(Reply::Array(vec![Reply::text("")])) };
+    if is_collection(&got) {
+        return Err(Error::wrong_type());
+    }
     database.has_seen(&key, got.context.clone());
     let is_there = !matches!(Found::of(&got), Found::Nothing);
     let values = got

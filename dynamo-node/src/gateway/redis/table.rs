@@ -10,6 +10,7 @@ use shared::wire::update::Operation;
 
 use super::call::{Call, Combine, Format, Parse};
 use super::codec::{Error, Outcome, keyword};
+use super::collections::{self, Algebra, View, counted_keys, hashes, sets, with_names};
 use super::database::{Database, key_of};
 use super::expiry::{self, Unit};
 use super::session::Session;
@@ -31,14 +32,30 @@ pub(super) struct Command {
 
 impl Command {
     pub(super) fn keys<'a>(&self, arguments: &'a [Bytes]) -> impl ExactSizeIterator<Item = &'a Bytes> {
+        if self.counts_keys() {
+            return counted_keys(arguments)
+                .map_or(&[][..], |(keys, _)| keys)
+                .iter()
+                .step_by(1)
+                .take(usize::MAX);
+        }
         arguments.iter().step_by(self.step.max(1)).take(usize::try_from(self.last_key).unwrap_or(usize::MAX))
     }
 
-    /// What it does to each of its keys.
-    pub(super) fn calls(&self, arguments: &[Bytes]) -> Result<Vec<(Key, Call)>, Error> {
-        let (parse, step) = match self.run {
-            Run::Key(parse) => (parse, usize::MAX),
-            Run::Keys(_, parse, _) => (parse, self.step),
+    /// Whether its first argument says how many keys follow.
+    pub(super) fn counts_keys(&self) -> bool {
+        matches!(self.run, Run::Keys(_, _, Combine::Sets(Algebra::IntersectionSize(_))))
+    }
+
+    /// What it does to each of its keys, and how their replies become one.
+    pub(super) fn calls(&self, arguments: &[Bytes]) -> Result<(Vec<(Key, Call)>, Combine), Error> {
+        let (chunks, parse, combine) = match self.run {
+            Run::Key(parse) => (arguments.chunks(usize::MAX), parse, Combine::Last),
+            Run::Keys(_, parse, _) if self.counts_keys() => {
+                let (keys, algebra) = counted_keys(arguments)?;
+                (keys.chunks(1), parse, Combine::Sets(algebra))
+            }
+            Run::Keys(_, parse, combine) => (arguments.chunks(self.step), parse, combine),
             _ => {
                 return Err(Error::new(format_args!(
                     "{} is not supported in scripts",
@@ -46,22 +63,19 @@ impl Command {
                 )));
             }
         };
-        arguments.chunks(step).map(|words| Ok((key_of(words)?, parse(words)?))).collect()
-    }
-
-    pub(super) fn combine(&self) -> Combine {
-        if let Run::Keys(_, _, combine) = self.run { combine } else { Combine::Last }
+        let calls = chunks.map(|words| Ok((key_of(words)?, parse(words)?))).collect::<Result<_, Error>>()?;
+        Ok((calls, combine))
     }
 
     pub(super) fn claim(&self, arguments: &[Bytes]) -> Claim {
         let returns_value = match self.name {
             "set" => arguments.iter().skip(2).any(|option| option.eq_ignore_ascii_case(b"get")),
-            name => matches!(
-                name,
-                "get" | "getset" | "getdel" | "getex" | "getrange" | "substr" | "mget" | "dynamo.get"
-            ),
+            "get" | "getset" | "getdel" | "getex" | "getrange" | "substr" | "mget" | "dynamo.get"
+            | "smembers" | "spop" | "srandmember" | "sscan" | "sunion" | "sinter" | "sdiff" => true,
+            name => matches!(name, "hget" | "hmget" | "hgetall" | "hkeys" | "hvals" | "hrandfield" | "hscan"),
         };
-        let key = arguments.first().filter(|_| self.keys(arguments).len() == 1).cloned();
+        let mut keys = self.keys(arguments);
+        let key = keys.next().filter(|_| keys.len() == 0).cloned();
         Claim { key, access: self.access, returns_value }
     }
 }
@@ -89,6 +103,10 @@ const fn split(mut command: Command, combine: Combine, parse: Parse) -> Command 
         command.run = Run::Keys(start, parse, combine);
     }
     command
+}
+
+const fn of_sets(command: Command, algebra: Algebra) -> Command {
+    split(command, Combine::Sets(algebra), |_| Ok(sets::members()))
 }
 
 /// The commands that a script calls are checked for write access.
@@ -137,15 +155,49 @@ pub(super) static COMMANDS: &[Command] = &[
     key("getrange", 4, Read, strings::range),
     key("substr", 4, Read, strings::range),
     key("strlen", 2, Read, |_| Ok(Operation::Length.into())),
-    split(data!("mget", -2, Read, KEYS, strings::get_many), Combine::Array, |_| Ok(Operation::Get.into())),
+    split(data!("mget", -2, Read, KEYS, strings::get_many), Combine::Array, |_| {
+        Ok(Call { operation: Operation::Get, format: Format::StringOrNil })
+    }),
     split(data!("mset", -3, Write, PAIRS, strings::set_many), Combine::Last, strings::set),
     data!("dynamo.get", 2, Read, ONE_KEY, strings::get_siblings),
     data!("dynamo.set", -4, Write, ONE_KEY, strings::set_with_context),
+    key("sadd", -3, Write, |words| Ok(with_names(words, Operation::AddMembers).into())),
+    key("srem", -3, Write, |words| Ok(with_names(words, Operation::RemoveMembers).into())),
+    key("spop", -2, Write, sets::pop),
+    key("smembers", 2, Read, |_| Ok(sets::members())),
+    key("sismember", 3, Read, |words| Ok(View::First.of(with_names(words, Operation::HasMembers)))),
+    key("smismember", -3, Read, |words| Ok(View::Array.of(with_names(words, Operation::HasMembers)))),
+    key("scard", 2, Read, |_| Ok(Operation::CountMembers.into())),
+    key("srandmember", -2, Read, sets::random),
+    key("sscan", -3, Read, |words| collections::scan(words, Operation::Members)),
+    of_sets(data!("sunion", -2, Read, KEYS, collections::union), Algebra::Union),
+    of_sets(data!("sinter", -2, Read, KEYS, collections::intersection), Algebra::Intersection),
+    of_sets(data!("sdiff", -2, Read, KEYS, collections::difference), Algebra::Difference),
+    of_sets(
+        data!("sintercard", -3, Read, NO_KEY, collections::intersection_size),
+        Algebra::IntersectionSize(usize::MAX),
+    ),
+    key("hset", -4, Write, |words| Ok(hashes::set(words, "hset")?.into())),
+    key("hmset", -4, Write, |words| Ok(View::Ok.of(hashes::set(words, "hmset")?))),
+    key("hsetnx", 4, Write, |words| hashes::with_value(words, Operation::SetFieldIfAbsent)),
+    key("hdel", -3, Write, |words| Ok(with_names(words, Operation::RemoveFields).into())),
+    key("hincrby", 4, Write, hashes::increment),
+    key("hincrbyfloat", 4, Write, |words| hashes::with_value(words, Operation::IncrementFieldFloat)),
+    key("hget", 3, Read, |words| Ok(View::First.of(with_names(words, Operation::GetFields)))),
+    key("hmget", -3, Read, |words| Ok(View::Array.of(with_names(words, Operation::GetFields)))),
+    key("hexists", 3, Read, |words| Ok(View::Exists.of(with_names(words, Operation::GetFields)))),
+    key("hstrlen", 3, Read, |words| Ok(View::Length.of(with_names(words, Operation::GetFields)))),
+    key("hgetall", 2, Read, |_| Ok(View::Map.of(Operation::Fields))),
+    key("hkeys", 2, Read, |_| Ok(View::Array.of(Operation::Fields))),
+    key("hvals", 2, Read, |_| Ok(View::Values.of(Operation::Fields))),
+    key("hlen", 2, Read, |_| Ok(Operation::CountFields.into())),
+    key("hrandfield", -2, Read, hashes::random),
+    key("hscan", -3, Read, |words| collections::scan(words, Operation::Fields)),
     split(data!("del", -2, Write, KEYS, keyspace::delete), Combine::Sum, |_| Ok(Operation::Delete.into())),
     split(data!("unlink", -2, Write, KEYS, keyspace::delete), Combine::Sum, |_| Ok(Operation::Delete.into())),
     split(data!("exists", -2, Read, KEYS, keyspace::exists), Combine::Sum, |_| Ok(Operation::Exists.into())),
     split(data!("touch", -2, Read, KEYS, keyspace::exists), Combine::Sum, |_| Ok(Operation::Exists.into())),
-    key("type", 2, Read, |_| Ok(Call { operation: Operation::Exists, format: Format::Type })),
+    key("type", 2, Read, |_| Ok(Call { operation: Operation::Type, format: Format::Type })),
     data!("scan", -2, Read, NO_KEY, keyspace::scan),
     data!("keys", 2, Read, NO_KEY, keyspace::keys),
     data!("dbsize", 1, Read, NO_KEY, keyspace::size),
@@ -194,14 +246,17 @@ const REFUSED: &[(&str, &str)] = &[
         "MSETNX RENAME RENAMENX COPY MOVE SWAPDB BITOP",
         "commands are atomic on one key only; use one command for each key",
     ),
+    ("SMOVE", "commands are atomic on one key only; use SADD, then SREM"),
+    (
+        "SUNIONSTORE SINTERSTORE SDIFFSTORE",
+        "commands are atomic on one key only; read the result with SUNION, SINTER or SDIFF, and write it with SADD",
+    ),
     ("FCALL FCALL_RO FUNCTION", "there are no stored functions; use EVAL"),
     ("SETBIT BITFIELD", "there are no bit operations; use SETRANGE or a script"),
     (
-        "HSET HSETNX HMSET HGET HMGET HGETALL HDEL HEXISTS HINCRBY HINCRBYFLOAT HKEYS HVALS HLEN HSCAN SADD SREM SMEMBERS SISMEMBER SCARD SPOP \
-         SSCAN SUNION SINTER SDIFF LPUSH RPUSH LPOP RPOP BLPOP BRPOP LRANGE LLEN LINDEX LSET LREM LTRIM LMOVE ZADD ZREM ZRANGE ZRANGEBYSCORE \
+        "LPUSH RPUSH LPOP RPOP BLPOP BRPOP LRANGE LLEN LINDEX LSET LREM LTRIM LMOVE ZADD ZREM ZRANGE ZRANGEBYSCORE \
          ZSCORE ZCARD ZRANK ZINCRBY ZPOPMIN ZSCAN XADD XREAD XRANGE PFADD PFCOUNT GEOADD",
-        "the only data type is string; store the collection as JSON, and merge it with DYNAMO.GET and \
-         DYNAMO.SET",
+        "the data types are string, set and hash; use one of those, or store JSON in a string",
     ),
     (
         "SUBSCRIBE PSUBSCRIBE PUBLISH MONITOR",
@@ -237,9 +292,5 @@ pub(super) fn find(name: &[u8], arguments: usize) -> Result<&'static Command, Er
     let least = command.arity.unsigned_abs() - 1;
     let fits = arguments == least
         || (command.arity < 0 && arguments > least && arguments.is_multiple_of(command.step.max(1)));
-    if fits {
-        Ok(command)
-    } else {
-        Err(Error::new(format_args!("wrong number of arguments for '{}' command", command.name)))
-    }
+    if fits { Ok(command) } else { Err(Error::arity(command.name)) }
 }

@@ -34,13 +34,20 @@ pub(super) fn to_lua(lua: &Lua, reply: Reply, budget: &Budget) -> mlua::Result<V
         Reply::Bulk(bytes) => lua.create_string(bytes).map(Value::String),
         Reply::Status(word) => lua.create_table_from([("ok", word)]).map(Value::Table),
         Reply::Error(Error(text)) => lua.create_table_from([("err", text)]).map(Value::Table),
-        Reply::Array(replies) => {
-            let table = lua.create_table()?;
-            replies.into_iter().try_for_each(|reply| table.raw_push(to_lua(lua, reply, budget)?))?;
-            Ok(Value::Table(table))
+        Reply::Array(replies) => sequence(lua, replies, budget),
+        // Scripts see the replies of RESP2.
+        Reply::Set(members) => sequence(lua, members.into_iter().map(Reply::Bulk), budget),
+        Reply::Map(all) | Reply::Pairs(all) => {
+            sequence(lua, all.into_iter().flat_map(|(name, value)| [Reply::Bulk(name), value]), budget)
         }
         _ => Ok(Value::Boolean(false)),
     }
+}
+
+fn sequence(lua: &Lua, replies: impl IntoIterator<Item = Reply>, budget: &Budget) -> mlua::Result<Value> {
+    let table = lua.create_table()?;
+    replies.into_iter().try_for_each(|reply| table.raw_push(to_lua(lua, reply, budget)?))?;
+    Ok(Value::Table(table))
 }
 
 pub(super) fn to_reply(value: &Value) -> mlua::Result<Reply> {
