@@ -49,11 +49,19 @@ async function rateLimiter(options) {
   assert.ok(await limiter.delete("ann"));
 }
 
+async function collections(client, ioredis) {
+  await client.multi().hSet("js:user", { name: "ann" }).expire("js:user", 900).sAdd("js:tags", ["a", "b"]).exec();
+  assert.deepEqual(await ioredis.hgetall("js:user"), { name: "ann" });
+  assert.equal(await ioredis.srem("js:tags", "a"), 1);
+  assert.deepEqual(await client.sMembers("js:tags"), ["b"]);
+}
+
 (async () => {
   const client = await createClient({ url }).connect();
   await sessions(client);
   await keyv();
   await rateLimiter({ storeClient: client, useRedisPackage: true });
   await rateLimiter({ storeClient: new IoRedis(url) });
+  await collections(client, new IoRedis(url));
   process.exit(0);
 })();

@@ -56,6 +56,7 @@ def django_cache(alias):
     same(cache.get_many(["many:a", "many:b", "none"]), {"many:a": 1, "many:b": [2]})
     if alias == "django-redis":
         same(cache.delete_pattern("many:*"), 2)
+        same([cache.sadd("tags", "a", "b"), cache.srem("tags", "a"), cache.smembers("tags")], [2, 1, {"b"}])
     cache.clear()
     same(cache.get("hits"), None)
 
@@ -94,6 +95,9 @@ def redis_py():
 
     concurrently(6, add_under_lock)
     same(clients[1].mget("total", "lock"), [b"6", None])
+
+    same(clients[0].pipeline().hset("user", mapping={"name": "ann"}).sadd("tags", "a", "b").execute(), [1, 2])
+    same([dict(clients[1].hscan_iter("user")), clients[1].smembers("tags")], [{b"name": b"ann"}, {b"a", b"b"}])
 
 
 if __name__ == "__main__":

@@ -1,12 +1,10 @@
 """The same commands go to a real Redis and to the cluster. They have to answer alike, in RESP2 and RESP3."""
 
-import atexit
-import random
 import shlex
-import tempfile
 
 import redis
 from common import *
+from oracle import SOCKET, Link, ordered
 
 COMMANDS = """
 PING; PING hi; ECHO 'a b'; GET k; TYPE k; TTL k; DEL k; DBSIZE; SCAN 0; SET k v; GET k; TYPE k; STRLEN k; EXISTS k k no; TTL k
@@ -32,6 +30,12 @@ WATCH w; MULTI; INCR w; EVAL "return redis.call('incr', KEYS[1])" 1 w; GET w; EX
 SCRIPT LOAD 'return 1'; EVALSHA E0E1F9FABFC9D4800C877A703B823AC0578FF8DB 0; SCRIPT EXISTS e0e1f9fabfc9d4800c877a703b823ac0578ff8db no
 SCRIPT FLUSH; EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0; SCRIPT LOAD 'return ('; SCRIPT KILL; EVAL return -1; EVAL return 2 a
 EVAL "return redis.call('incr', 'w')" 0; EVAL "return redis.call('incr', KEYS[2])" 2 a w; EVAL_RO "return redis.call('del', 'w')" 1 w
+SADD set; SADD set a; SPOP set -1; SPOP set x; SPOP set 1 2; SRANDMEMBER set x; SRANDMEMBER set 1 2; SRANDMEMBER set -3; SSCAN set x
+SSCAN set 0 COUNT 0; SSCAN set 0 TYPE set; SSCAN set 0 MATCH; SINTERCARD 0 set; SINTERCARD 2 set; SINTERCARD 1 set LIMIT -1; SMISMEMBER set
+SINTERCARD 1 set set; SINTERCARD 1 set LIMIT 0; SINTER no k; SDIFF no set; GET set; SET set 1 GET; SET set 1 NX GET; SPOP set; SPOP set
+HSET h a; HSET h a 1 b; HMSET h a 1 b; HSET h a 9223372036854775807; HINCRBY h a 1; HINCRBY h a x; HINCRBYFLOAT h b x; HINCRBYFLOAT h b inf
+HRANDFIELD h 1 VALUES; HRANDFIELD h WITHVALUES; HRANDFIELD h -2 WITHVALUES; HRANDFIELD no -2 WITHVALUES; HGETALL h; HGETALL no; HSCAN h 0
+INCRBY c 9223372036854775807; INCR c; DECRBY c 9223372036854775807; DECRBY c 9223372036854775807; DECR c; DECR c; GET c; TYPE c
 CLIENT GETNAME; CLIENT SETNAME till; CLIENT GETNAME; CLIENT SETNAME 'a b'; HELLO 4; NOSUCH; FLUSHALL; DBSIZE
 """
 
@@ -56,50 +60,25 @@ leaked = 1
 return io
 """
 
-# Drawn at random, and sent directly, in a transaction and from a script.
-ON_ONE_KEY = """GET x; SET x 1; SET x 2 NX; SET x 3 XX GET; SET x 4 KEEPTTL; SET x 5 NX EXAT 4102444800; SETNX x a; GETSET x 6; GETDEL x; DEL x
-INCR x; DECRBY x 3; INCRBYFLOAT x 2; APPEND x 0; SETRANGE x 1 7; STRLEN x; GETRANGE x 1 -1; EXISTS x; TYPE x; PERSIST x; EXPIRE x 0
-EXPIREAT x 4102444900 NX; EXPIREAT x 4102444700 LT; GETEX x EXAT 4102444600; GETEX x PERSIST"""
-
-socket = tempfile.mkdtemp(dir=".") + "/socket"
-server = subprocess.Popen(["redis-server", "--port", "0", "--unixsocket", socket, "--save", ""], stdout=subprocess.DEVNULL)
-atexit.register(server.kill)
-eventually(lambda: subprocess.run(["redis-cli", "-s", socket, "ping"], capture_output=True).returncode == 0)
-
 same(shell(f"redis-cli -p {port('redis', 1)} set first write"), "OK")
 # No fallback may acknowledge in the place of an owner whose keys are listed next.
 shell(f"dynamo-ctl bucket set redis-0 --strict && redis-cli -p {port('redis', 1)} flushall && redis-cli -p {port('redis', 1)} del first")
 
 
 def comparable(reply):
-    if isinstance(reply, list):
-        return [comparable(item) for item in reply]
-    return "error" if isinstance(reply, redis.ResponseError) else reply
+    """Errors have to agree in their first word."""
+    kind, content = reply
+    if isinstance(content, list):
+        return kind, [comparable(item) for item in content]
+    return (kind, content.split()[0]) if kind == "-" else reply
 
 
-def replies(connection, commands):
-    connection.send_packed_command(connection.pack_commands(commands))
-    for command in commands:
-        try:
-            reply = connection.read_response()
-            yield command, sorted(reply) if command[0] == "KEYS" else comparable(reply)
-        except redis.ResponseError:
-            yield command, "error"
-
-
-commands = [["EVAL", script, 1, "s", "argument"] for script in SCRIPTS.strip().splitlines()]
-draw, choices = random.Random(1), [command.split() for command in ON_ONE_KEY.replace("\n", ";").split(";")]
-for _ in range(40):
-    direct, scripted, *queued = draw.choices(choices, k=4)
-    commands += [direct, ["EVAL", "return redis.call(unpack(ARGV))", 1, "x", *scripted]]
-    commands += [["MULTI"], ["GET", "x"], ["EXPIRETIME", "x"], *queued, ["EXEC"]]
-commands += [["DEL", "s", "x"]]
+commands = [["EVAL", script, 1, "s", "argument"] for script in SCRIPTS.strip().splitlines()] + [["DEL", "s"]]
 commands += [shlex.split(command) for line in COMMANDS.strip().splitlines() for command in line.split(";")]
 for protocol in [2, 3]:
-    ours = redis.Connection(port=port("redis", protocol), protocol=protocol, socket_timeout=50)
-    real = redis.UnixDomainSocketConnection(socket, protocol=protocol, socket_timeout=50)
-    for found, wanted in zip(replies(ours, commands), replies(real, commands)):
-        same(found, wanted)
+    replies = [Link(address, protocol).ask(*commands) for address in [port("redis", protocol), None]]
+    for command, found, wanted in zip(commands, *replies):
+        same(*[(command, comparable(ordered(command, reply))) for reply in [found, wanted]])
 
 # Inline commands, as a text file through `redis-cli --pipe` sends them.
 INLINE = r"""
@@ -116,7 +95,7 @@ half" quoted"
 """
 for word in [*INLINE.strip().splitlines(), "x" * 5000]:
     sent = f"\r\n ECHO\t{word}\r\nQUIT\n".encode()
-    same(exchange(port("redis", 1), sent), exchange(socket, sent))
+    same(exchange(port("redis", 1), sent), exchange(SOCKET, sent))
 
 nodes = [redis.Redis(port=port("redis", node), client_name="test", socket_timeout=50) for node in [1, 2, 3, 4]]
 assert nodes[0].info()["role"] == "master" and nodes[0].command()["get"]["arity"] == 2
@@ -139,5 +118,5 @@ same((len(found), len(set(found))), (300, 300))
 assert "one key only" in error_of(lambda: nodes[0].msetnx({"lock": 1, "count": 1}))
 assert "is not supported" in error_of(nodes[0].pipeline().set("half", 1).lpush("count", 1).execute)
 same(nodes[0].exists("lock", "count", "half"), 0)
-shell(f"redis-benchmark -p {port('redis', 1)} -t ping,set,get,incr,mset -n 64 -c 2 -P 8 -r 100 -q")
+shell(f"redis-benchmark -p {port('redis', 1)} -t ping,set,get,incr,mset,sadd,hset,spop -n 64 -c 2 -P 8 -r 100 -q")
 shell("dynamo-ctl bucket set redis-0 --sloppy")

@@ -57,6 +57,26 @@ fn clients_of_other_languages_are_served() {
 }
 
 #[test]
+fn random_commands_get_the_replies_of_redis() {
+    let lab = Lab::new();
+    if lab.has("type python3 redis-cli redis-server") {
+        script(&lab, &lab.dev(&["--nodes", "4", "--partitions", "16"]), "like_redis_random");
+    }
+}
+
+#[test]
+fn redis_counters_sets_and_hashes_lose_no_update_and_need_no_majority() {
+    let lab = Lab::new();
+    if lab.has("type redis-cli && python3 -c 'import redis'") {
+        let mut cluster = lab.dev(&["--nodes", "3", "--partitions", "16"]);
+        script(&lab, &cluster, "typed_keys");
+        cluster.terminate(2);
+        cluster.terminate(3);
+        script(&lab, &cluster, "typed_keys_minority");
+    }
+}
+
+#[test]
 fn frameworks_run_unmodified_while_a_node_is_killed() {
     let lab = Lab::new();
     if lab.has("python3 -c 'import django' && node -e 'require(\"keyv\")'") {
