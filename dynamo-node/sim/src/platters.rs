@@ -35,18 +35,17 @@ pub fn unreaped(world: &World) -> Option<String> {
         let garbage = machine.disk.live.garbage.iter();
         garbage.map(move |(row, garbage)| (machine, row, *garbage))
     });
-    let (machine, row, garbage) = waiting.find(|(machine, row, garbage)| match *garbage {
-        Garbage::Dead { from } => {
-            from <= earliest
-                && machine
-                    .disk
-                    .live
-                    .objects
-                    .get(row)
-                    .is_none_or(|record| record.lww_stamp().is_none_or(|stamp| stamp.wall <= earliest))
+    let (machine, row, garbage) = waiting.find(|(machine, row, garbage)| {
+        let record = machine.disk.object(row);
+        // A timestamp ahead of some clock has to stay (rule P5). So has the expiry of a typed key, which becomes one.
+        let is_ahead = record.and_then(Record::lww_stamp).is_some_and(|stamp| stamp.wall > earliest);
+        match *garbage {
+            Garbage::Dead { from } => from <= earliest && !is_ahead,
+            Garbage::Expired { from } => {
+                from <= earliest && !(is_ahead && record.and_then(Record::active_typed).is_some())
+            }
+            Garbage::Clock => true,
         }
-        Garbage::Expired { from } => from <= earliest,
-        Garbage::Clock => true,
     })?;
     let name = &machine.me.name;
     Some(format!("{name} still has {garbage:?} of {row:?}"))

@@ -17,7 +17,8 @@ impl Mutant {
         let kind = match self {
             Self::ResendsIncrements => (Usage::Edits, Shape::Counter),
             Self::RestampsTotals | Self::ExpiresDuringMerge => (Usage::Resets, Shape::Counter),
-            Self::CutsTypedClocks | Self::RemovesUnseen => (Usage::Edits, Shape::Set),
+            Self::CutsTypedClocks => (Usage::Edits, Shape::Set),
+            Self::RemovesUnseen => (Usage::Cart, Shape::Set),
             Self::SkipsRead | Self::KeepsEmptiedTtl => (Usage::Sequential, Shape::Set),
             Self::ResetsAtNow | Self::ReapsEntries => (Usage::Window, Shape::Counter),
             Self::RestoresByIncrement => (Usage::Restore, Shape::Counter),

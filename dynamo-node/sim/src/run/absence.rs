@@ -66,6 +66,7 @@ impl Run {
         }
         self.serve(away, how)?;
         self.update_all(None, Some(away))?;
+        self.increment_without(away)?;
         if matches!(how, Away::Stopped | Away::CutOff) {
             self.pause(2 * POLL_US)?;
             if let Some(what) = self.world.member_that_is_wrong(Some(away)) {

@@ -23,8 +23,8 @@ use crate::platters::unpurged;
 use crate::setup::LINEARIZABLE_NAME;
 
 /// How often an update is sent before its key counts as unavailable, and how long each attempt may take.
-const PROBES_MAX: usize = 3;
-const PROBE_TIMEOUT_US: u64 = 5_000_000;
+pub(super) const PROBES_MAX: usize = 3;
+pub(super) const PROBE_TIMEOUT_US: u64 = 5_000_000;
 
 impl Run {
     pub(super) fn schedule_bursts(&mut self) {

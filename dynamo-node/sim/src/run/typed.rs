@@ -1,9 +1,10 @@
 //! Schedules the typed workload, and reads and deletes its keys after healing.
 
-use shared::token::PartitionId;
+use shared::token::{PartitionId, Token};
 use shared::wire::protocol::Protocol;
 
 use super::Run;
+use super::conditional::{PROBE_TIMEOUT_US, PROBES_MAX};
 use crate::check::typed::{Limits, check};
 use crate::check::{Check, Violation};
 use crate::event::Alarm;
@@ -14,8 +15,18 @@ const ATTEMPTS_MAX: usize = 8;
 
 impl Run {
     pub(super) fn schedule_typed_bursts(&mut self) {
-        let Some(profile) = &self.options.typed else { return };
+        let Some(profile) = self.options.typed.clone() else { return };
         self.schedule_alarms(profile.pause_ms, profile.aimed_per_mille, Alarm::TypedBurst);
+        // Both sides of a fault coordinate updates only once they have given up on each other.
+        let noticed_us = self.options.setup.config.down_after_ms * 1_000;
+        for fault in self.schedule.scheduled.iter().filter(|fault| fault.for_us > noticed_us) {
+            if self.world.rng.chance(3 * profile.aimed_per_mille) {
+                let at_us = fault.at_us + self.world.rng.between(noticed_us, fault.for_us);
+                self.world.alarm(at_us, Alarm::TypedBurst);
+            }
+        }
+        let (place, partitions) = (self.workload.history.places.first(), self.world.in_force().partitions);
+        self.typed.target = place.map(|place| partitions.of(Token::of(place.bucket, &place.key)));
     }
 
     pub(super) fn typed_burst(&mut self) {
@@ -40,6 +51,24 @@ impl Run {
         }
     }
 
+    /// A convergent update must succeed through any member but the one that is away.
+    pub(super) fn increment_without(&mut self, away: usize) -> Result<(), Violation> {
+        if self.options.typed.is_none() || self.world.in_force().protocol < Protocol::NEWEST {
+            return Ok(());
+        }
+        let members: Vec<usize> = self.world.members().into_iter().filter(|&member| member != away).collect();
+        for _ in 0..PROBES_MAX {
+            let member = self.world.rng.pick(&members);
+            let key = self.typed.probe(&mut self.world, member, PROBE_TIMEOUT_US);
+            self.await_typed_clients()?;
+            if key.is_some_and(|key| self.is_acknowledged(key)) {
+                self.world.sometimes.count("convergent update applied with a member away");
+                return Ok(());
+            }
+        }
+        Err(self.violation(Check::Progress, format!("no counter can be incremented without n{}", away + 1)))
+    }
+
     /// Sends a request on every typed key to all its owners.
     pub(super) fn finish_typed(&mut self, command: &Command) -> Result<(), Violation> {
         for key in 0..self.typed.keys.len() {
@@ -56,12 +85,15 @@ impl Run {
             self.await_typed_clients()?;
             self.typed.finish(&mut self.world, key, command.clone());
             self.await_typed_clients()?;
-            if self.typed.keys.get(key).and_then(|key| key.entries.last()).is_some_and(Entry::is_acknowledged)
-            {
+            if self.is_acknowledged(key) {
                 return Ok(true);
             }
         }
         Ok(false)
+    }
+
+    fn is_acknowledged(&self, key: usize) -> bool {
+        self.typed.keys.get(key).and_then(|key| key.entries.last()).is_some_and(Entry::is_acknowledged)
     }
 
     fn await_typed_clients(&mut self) -> Result<(), Violation> {

@@ -28,11 +28,12 @@ impl Chooser<'_> {
     pub(super) fn next(&mut self) -> (Command, Quorums) {
         let majority = Quorums::strict(self.quorum.n() / 2 + 1);
         let (command, quorums) = match self.key.usage {
-            Usage::Window | Usage::Restore if self.key.entries.is_empty() => {
+            usage if usage.has_setup() && self.key.entries.is_empty() => {
                 (self.first(), Quorums { w: self.quorum.n(), ..majority })
             }
             Usage::Resets if self.rng.chance(300) => (self.reset(), self.any_quorums()),
             Usage::Edits | Usage::Resets => (self.edit(), self.any_quorums()),
+            Usage::Cart => (self.shop(), self.any_quorums()),
             Usage::Window => (self.count(), Quorums { is_strict: true, ..self.any_quorums() }),
             Usage::Restore => (self.restore(), majority),
             Usage::Sequential => (self.anything(), majority),
@@ -95,6 +96,15 @@ impl Chooser<'_> {
             }
             _ => self.read_and([addition]),
         }
+    }
+
+    fn shop(&mut self) -> Command {
+        let operation = match (self.key.shape, self.position()) {
+            (Shape::Set | Shape::Map, 5) => removal(self.key.shape, SHARED.map(text).into()),
+            (_, 7..) => return Command::Get,
+            _ => self.addition(),
+        };
+        self.read_and([operation])
     }
 
     fn edit(&mut self) -> Command {
@@ -183,6 +193,8 @@ impl Chooser<'_> {
             7 if self.rng.chance(500) => vec![Operation::Delete],
             7 | 8 => vec![Operation::Expire(Expiry::Never, TtlCondition::Always)],
             9..11 => vec![Operation::Expire(ttl, TtlCondition::Always)],
+            // This folds the totals into a plain value.
+            11 if shape == Shape::Counter => vec![self.any_edit(shape), Operation::Append(Value::default())],
             11..13 => vec![self.any_edit(shape), Operation::Expire(ttl, TtlCondition::HasNoTtl)],
             13..15 => vec![self.any_edit(shape), self.any_edit(shape), read(shape)],
             _ => vec![self.any_edit(shape), Operation::GetExpiry],
@@ -193,7 +205,6 @@ impl Chooser<'_> {
     fn any_edit(&mut self, shape: Shape) -> Operation {
         let (name, by) = (text(self.rng.pick(&SHARED)), self.rng.pick(&[1, 7, -1, 0]));
         match (shape, self.rng.below(10)) {
-            (Shape::Counter, 0) => Operation::Append(Value::default()),
             (Shape::Counter, _) => Operation::Increment(by),
             (Shape::Set, 0) => self.pop(),
             (Shape::Map, 0) => Operation::IncrementField(name, by),

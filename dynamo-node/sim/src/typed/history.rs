@@ -64,6 +64,10 @@ pub(crate) struct Entry {
 }
 
 impl Entry {
+    pub(super) fn new(command: Command, quorums: Quorums, began_us: u64) -> Self {
+        Self { command, quorums, began_us, ended_us: u64::MAX, response: Response::Unknown, is_final: false }
+    }
+
     pub(crate) fn is_acknowledged(&self) -> bool {
         !matches!(self.response, Response::Unknown | Response::Refused)
     }
@@ -98,7 +102,9 @@ impl KeyHistory {
         self.entries.len() < requests_max
             && match self.usage {
                 Usage::Edits | Usage::Resets => true,
-                Usage::Window | Usage::Restore => !failed_first && self.entries.len() < requests_max / 2,
+                Usage::Cart | Usage::Window | Usage::Restore => {
+                    !failed_first && self.entries.len() < requests_max / 2
+                }
                 // Whatever follows would be concurrent with that write.
                 Usage::Sequential => unknown == 0,
                 // The search for an order is exponential in them.

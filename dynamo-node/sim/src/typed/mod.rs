@@ -18,9 +18,10 @@ use dynamo_core::row::Row;
 use shared::error::{Failure, Outcome};
 use shared::id::RequestId;
 use shared::key::Key;
+use shared::token::PartitionId;
 use shared::wire::client::{Get, Put};
 use shared::wire::rpc::{Answer, Request, Stamping, Verb};
-use shared::wire::update::{Convergent, Update};
+use shared::wire::update::{Convergent, Operation, Update};
 
 use crate::commands::{any_member, cluster_time, skewed_time};
 use crate::event::Alarm;
@@ -66,6 +67,8 @@ struct Sending {
 #[derive(Debug, Default)]
 pub(crate) struct Clients {
     pub(crate) keys: Vec<KeyHistory>,
+    /// A partition whose owners are the target of faults. Every other key lies in it.
+    pub(crate) target: Option<PartitionId>,
     /// The latest key of each kind.
     current: BTreeMap<usize, usize>,
     /// By the number of the alarm that each waits for.
@@ -92,31 +95,58 @@ impl Clients {
         if let Some(key) = self.current.get(&kind).copied().filter(is_usable) {
             return Some(key);
         }
-        let (&(usage, shape), key) = (profile.kinds.get(kind)?, self.keys.len());
-        let bucket = if usage == Usage::Linearizable { world.linearizable_bucket()? } else { LWW };
-        let row = Row::new(bucket, Key::new(format!("typed-{key}")).expect("a short key"));
-        self.keys.push(KeyHistory { row, usage, shape, entries: Vec::new() });
+        let &(usage, shape) = profile.kinds.get(kind)?;
+        let key = self.create(world, usage, shape)?;
         self.current.insert(kind, key);
+        Some(key)
+    }
+
+    fn create(&mut self, world: &World, usage: Usage, shape: Shape) -> Option<usize> {
+        let (key, partitions) = (self.keys.len(), world.in_force().partitions);
+        let bucket = if usage == Usage::Linearizable { world.linearizable_bucket()? } else { LWW };
+        let row = |suffix| Row::new(bucket, Key::new(format!("typed-{key}-{suffix}")).expect("a short key"));
+        let target = self.target.filter(|_| key.is_multiple_of(2));
+        let row = (0..u32::MAX)
+            .map(row)
+            .find(|row| target.is_none_or(|target| partitions.of(row.token()) == target))?;
+        self.keys.push(KeyHistory { row, usage, shape, entries: Vec::new() });
         Some(key)
     }
 
     /// Starts a few clients on one key.
     pub(crate) fn burst(&mut self, world: &mut World, key: usize) {
         let KeyHistory { usage, entries, .. } = self.history(key);
-        let is_alone = *usage == Usage::Sequential
-            || (matches!(usage, Usage::Window | Usage::Restore) && entries.is_empty());
+        let is_alone = *usage == Usage::Sequential || (usage.has_setup() && entries.is_empty());
         let (clients, most, requests) =
             if is_alone { (1, 1, 8) } else { (world.rng.pick(&[1, 2, 3]), CLIENTS_MAX, 4) };
         for _ in 0..clients.min(most - self.clients_on(key)) {
             let left = world.rng.between(1, requests);
-            self.proceed(world, Client { key, entry: None, left, request: None });
+            self.proceed(world, Client::new(key, left));
         }
     }
 
     /// Sends one request to all owners of a key, after the replicas have converged.
     pub(crate) fn finish(&mut self, world: &mut World, key: usize, command: Command) {
-        let client = Client { key, entry: None, left: 0, request: None };
-        self.begin(world, client, command, Quorums::strict(world.setup.quorum.n()), true);
+        let quorums = Quorums::strict(world.setup.quorum.n());
+        let entry = Entry { is_final: true, ..Entry::new(command, quorums, world.now_us) };
+        let machine = any_member(world);
+        self.begin(world, Client::new(key, 0), entry, machine, TIMEOUT_US);
+    }
+
+    /// Increments a new counter through this machine, with the cluster's quorums. Returns its key.
+    pub(crate) fn probe(&mut self, world: &mut World, machine: usize, timeout_us: u64) -> Option<usize> {
+        let (key, quorum) = (self.create(world, Usage::Edits, Shape::Counter)?, world.setup.quorum);
+        let operations = vec![Operation::Increment(element::amount(0))];
+        let command = Command::Update { operations, is_convergent: true, version: None };
+        let quorums = Quorums { r: quorum.r(), w: quorum.w(), is_strict: world.setup.strict };
+        self.begin(
+            world,
+            Client::new(key, 0),
+            Entry::new(command, quorums, world.now_us),
+            machine,
+            timeout_us,
+        );
+        Some(key)
     }
 
     pub(crate) fn alarm(&mut self, world: &mut World, alarm: u64) {
@@ -163,34 +193,31 @@ impl Clients {
             rng: &mut world.rng,
         };
         let (command, quorums) = chooser.next();
-        self.begin(world, Client { left, ..client }, command, quorums, false);
+        let (entry, machine) = (Entry::new(command, quorums, world.now_us), any_member(world));
+        self.begin(world, Client { left, ..client }, entry, machine, TIMEOUT_US);
     }
 
     fn begin(
         &mut self,
         world: &mut World,
         mut client: Client,
-        command: Command,
-        quorums: Quorums,
-        is_final: bool,
+        entry: Entry,
+        machine: usize,
+        timeout_us: u64,
     ) {
         let Some(key) = self.keys.get_mut(client.key) else { return };
-        let machine = any_member(world);
         // The checks must know when a TTL starts.
-        let is_skewed = matches!(command, Command::Put { ttl_ms: None, .. });
+        let is_skewed = matches!(entry.command, Command::Put { ttl_ms: None, .. });
         let sent_ms = if is_skewed { skewed_time(world, machine) } else { cluster_time(world, machine) };
-        let mut request =
-            Request::new(RequestId(world.rng.draw_u128()), sent_ms, 0, verb(key, &command, quorums));
+        let mut request = Request::new(RequestId(world.rng.draw_u128()), sent_ms, 0, verb(key, &entry));
         request.options.reads_collections = true;
-        if matches!(command, Command::Put { .. }) {
+        if matches!(entry.command, Command::Put { .. }) {
             request.options.stamping = Stamping::At(sent_ms * 1_000);
         }
-        let (entry, began_us) = (Some(key.entries.len()), world.now_us);
-        let response = Response::Unknown;
-        key.entries.push(Entry { command, quorums, began_us, ended_us: u64::MAX, response, is_final });
-        let retries = Retries::new(request);
-        let request = Some(Sending { machine, deadline_us: began_us + TIMEOUT_US, retries, call: None });
-        (client.entry, client.request) = (entry, request);
+        let (deadline_us, retries) = (world.now_us + timeout_us, Retries::new(request));
+        client.request = Some(Sending { machine, deadline_us, retries, call: None });
+        client.entry = Some(key.entries.len());
+        key.entries.push(entry);
         self.attempt(world, client);
     }
 
@@ -242,13 +269,19 @@ impl Clients {
     }
 }
 
+impl Client {
+    fn new(key: usize, left: u64) -> Self {
+        Self { key, entry: None, left, request: None }
+    }
+}
+
 impl Sending {
     fn left_ms(&self, world: &World) -> u64 {
         self.deadline_us.saturating_sub(world.now_us) / 1_000
     }
 }
 
-fn verb(history: &KeyHistory, command: &Command, quorums: Quorums) -> Verb {
+fn verb(history: &KeyHistory, Entry { command, quorums, .. }: &Entry) -> Verb {
     let (bucket, key) = (history.row.bucket(), history.row.key().clone());
     let (r, w, strict) = (Some(quorums.r), Some(quorums.w), Some(quorums.is_strict));
     match command.clone() {

@@ -24,6 +24,8 @@ pub enum Usage {
     Edits,
     /// The same with SET, DEL, replacements and TTLs.
     Resets,
+    /// Concurrent additions of the same names, and a single removal of them.
+    Cart,
     /// A rate limit: the first update sets a short TTL, and concurrent additions go on beyond it.
     Window,
     /// One addition, and then concurrent restores of the same backup.
@@ -32,6 +34,13 @@ pub enum Usage {
     Sequential,
     /// Any operations, concurrently, in the linearizable bucket.
     Linearizable,
+}
+
+impl Usage {
+    /// Whether the first request has to reach all owners before others begin.
+    pub(super) fn has_setup(self) -> bool {
+        matches!(self, Self::Cart | Self::Window | Self::Restore)
+    }
 }
 
 /// The typed workload of a run.
@@ -54,9 +63,20 @@ pub struct Profile {
 impl Profile {
     /// A light workload.
     pub fn draw(rng: &mut Rng) -> Self {
-        use Usage::{Edits, Linearizable, Resets, Restore, Sequential, Window};
-        let usages =
-            [Edits, Edits, Resets, Resets, Resets, Window, Restore, Sequential, Sequential, Linearizable];
+        use Usage::{Cart, Edits, Linearizable, Resets, Restore, Sequential, Window};
+        let usages = [
+            Edits,
+            Edits,
+            Resets,
+            Resets,
+            Resets,
+            Cart,
+            Window,
+            Restore,
+            Sequential,
+            Sequential,
+            Linearizable,
+        ];
         let count = rng.pick(&[1, 2, 3, 3]);
         Self {
             kinds: (0..count).map(|_| (rng.pick(&usages), rng.pick(&Shape::ALL))).collect(),

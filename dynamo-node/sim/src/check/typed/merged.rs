@@ -67,14 +67,11 @@ impl History<'_> {
             }
             let is_after_expiry = self.steps.iter().any(|expire| self.restarts_after(add, expire));
             let is_concurrent = |remove: &Step<'_>| {
-                remove.removed.contains(&name) && remove.entry.began_us > add.entry.ended_us
+                remove.removed.contains(&name) && remove.entry.ended_us > add.entry.began_us
             };
             sometimes.count("addition checked for survival");
             sometimes.add("addition after an expiry checked for survival", is_after_expiry.into());
-            sometimes.add(
-                "addition beat a later removal that missed it",
-                self.before(read).any(is_concurrent).into(),
-            );
+            sometimes.add("addition beat a concurrent removal", self.before(read).any(is_concurrent).into());
             let check = if is_after_expiry { Check::AfterExpiry } else { Check::AdditionSurvives };
             let what = || format!("request {} lacks {name} of request {}: {view:?}", read.marker, add.marker);
             (!view.contains_key(&name)).then(|| (check, read.entry.ended_us, what()))

@@ -85,7 +85,9 @@ pub(crate) fn check(history: &KeyHistory, limits: &Limits, sometimes: &mut Somet
     let entries = until(entries, if uses_consensus { limits.void_us } else { u64::MAX });
     entries.iter().for_each(|entry| sometimes.count(coverage(entry)));
     let mut findings = match usage {
-        Usage::Edits | Usage::Resets | Usage::Window => merged::check(&entries, limits, sometimes),
+        Usage::Edits | Usage::Resets | Usage::Cart | Usage::Window => {
+            merged::check(&entries, limits, sometimes)
+        }
         Usage::Restore => vec![differs_from_backup(&entries, &backup(*shape), limits, sometimes)],
         Usage::Sequential => vec![exact::check_sequential(&entries, limits, sometimes)],
         Usage::Linearizable => vec![exact::check_linearizable(&entries, limits, sometimes)],
