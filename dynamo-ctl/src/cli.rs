@@ -36,6 +36,7 @@ fn aliases(group: &str, name: &str) -> &'static [&'static str] {
         (_, "list" | "keys") => &["ls"],
         (_, "delete") => &["del", "rm"],
         ("profile", "remove") => &["delete", "del", "rm"],
+        ("set" | "map", "remove") => &["rm"],
         (_, "node") => &["member"],
         (_, "backup") => &["snapshot"],
         ("node", "join") => &["add"],

@@ -112,7 +112,7 @@ pub const TABLE: &[(Exit, &str)] = &[
     (Exit::NotFound, "Not found: the named key, bucket, node, profile or other object does not exist."),
     (
         Exit::Conflict,
-        "Conflict with the current state, such as siblings, a stale context or plan, or a name or file in use.",
+        "Conflict with the current state, such as siblings, a key of another type, a stale context or plan, or a name or file in use.",
     ),
     (Exit::Quorum, "Quorum not met; the failed request changed nothing."),
     (

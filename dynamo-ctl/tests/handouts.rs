@@ -20,6 +20,7 @@ fn completions_and_manual_pages_are_fresh() {
         "dynamo-operations",
         "dynamo-troubleshooting",
         "dynamo-applications",
+        "dynamo-types",
         "dynamo-upgrade",
         "dynamo-authority",
     ];

@@ -92,7 +92,7 @@ impl Verb for Delete {
         let context = if given.is_some() || self.if_match.is_some() {
             given
         } else {
-            let got = client.get(bucket, &key, &GetOptions { r: None, strict, timeout }).await?;
+            let got = client.get_any(bucket, &key, &GetOptions { r: None, strict, timeout }).await?;
             if got.siblings.iter().all(|sibling| sibling.value.is_none()) {
                 let absent = not_found(&key, bucket);
                 if !self.if_exists {

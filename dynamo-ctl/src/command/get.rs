@@ -1,10 +1,16 @@
 //! `get`: the bytes of a key, or its siblings.
 
+use dynamo_client::types::{Collection, DataType, OperationError};
 use shared::map::ConflictPolicy;
 use shared::wire::client::{ClockEntry, Got, Sibling};
 use shared::wire::update::Version;
 
 use crate::command::place::{Place, ReadArgs};
+use crate::command::types::errors::of_operation;
+use crate::command::types::lines::Lines;
+use crate::command::types::totals::warn_of_read;
+use crate::command::types::write::noun;
+use crate::dump::collection::{self, FieldOut};
 use crate::form::clock::{EntryForm, clock_for_people, tell_starts_apart};
 use crate::prelude::*;
 use crate::stdio::ContextFile;
@@ -17,6 +23,9 @@ use crate::units::until;
 ///
 /// Concurrent writes leave several values, called siblings. A terminal shows them as a table. A pipe gets nothing and the
 /// exit status is 5, unless you give `-o json`, `--sibling` or `--all`. Siblings with the same bytes count as one value.
+///
+/// A counter is printed as its number. A set or a map is printed as by `set members` or `map list`; --raw, which
+/// asks for a single value, then exits 5.
 ///
 /// With `-o` the output is a document that describes every sibling, or the one that `--sibling` names.
 #[derive(Debug, Args)]
@@ -63,7 +72,7 @@ impl Verb for Get {
         let key = self.place.key(&self.key)?;
         let client = app.client().await?;
         let options = self.read.options(app);
-        let got = client.get(&self.place.bucket, &key, &options).await?;
+        let got = client.get_any(&self.place.bucket, &key, &options).await?;
         if let Some(path) = &self.context_out {
             ContextFile::open(path)?.write(&got.context)?;
         }
@@ -72,6 +81,10 @@ impl Verb for Get {
         }
         if got.siblings.iter().all(|sibling| sibling.value.is_none()) {
             return Err(not_found(&key, &self.place.bucket).into());
+        }
+        warn_of_read(&mut app.output, &self.place.bucket, &key, &got);
+        if let Some(held) = DataType::of(&got).filter(|held| self.raw && held.is_collection()) {
+            return Err(of_operation(&self.place.bucket, &key, OperationError::WrongType(held)).into());
         }
         let name_of = |entry: &ClockEntry| entry.node.map(|node| client.map().name_of(node));
         let found = Found::new(&self.place.bucket, &key, &got, &name_of);
@@ -84,6 +97,12 @@ impl Get {
         let chosen = self.sibling.map(|number| chosen(got, number)).transpose()?;
         if output.format.is_some() && !self.raw {
             return self.show_document(output, found);
+        }
+        if DataType::of(got).is_some_and(DataType::is_collection) {
+            let collection =
+                got.siblings.iter().find_map(Collection::of).ok_or_else(crate::members::strange)?;
+            Lines::new(self.null).print(output, collection.iter())?;
+            return Ok(Exit::Ok);
         }
         match (chosen, got.siblings.as_slice()) {
             (Some(one), _) => self.show_one(output, one),
@@ -117,15 +136,7 @@ impl Get {
             )
             .into());
         };
-        let is_shown = output.is_terminal && !self.raw;
-        if is_shown && !is_fit_for_a_terminal(value.as_bytes()) {
-            return Err(binary().into());
-        }
-        output.bytes(value.as_bytes())?;
-        if is_shown && !value.as_bytes().ends_with(b"\n") {
-            output.bytes(b"\n")?;
-        }
-        Ok(Exit::Ok)
+        print_value(output, value.as_bytes(), self.raw)
     }
 
     fn show_all(&self, output: &mut Output, got: &Got) -> Result<Exit, Stop> {
@@ -140,6 +151,19 @@ impl Get {
         }
         Ok(Exit::Ok)
     }
+}
+
+/// Prints a value byte for byte. Unless `is_raw`, a terminal gets only text, and a newline after it.
+pub(super) fn print_value(output: &mut Output, value: &[u8], is_raw: bool) -> Result<Exit, Stop> {
+    let is_shown = output.is_terminal && !is_raw;
+    if is_shown && !is_fit_for_a_terminal(value) {
+        return Err(binary().into());
+    }
+    output.bytes(value)?;
+    if is_shown && !value.ends_with(b"\n") {
+        output.bytes(b"\n")?;
+    }
+    Ok(Exit::Ok)
 }
 
 fn save_version(path: &Path, version: Version) -> Result<(), Problem> {
@@ -197,6 +221,8 @@ struct Found {
     version: String,
     replicas: u8,
     clock: Vec<EntryForm>,
+    #[serde(rename = "type")]
+    data_type: &'static str,
     #[serde(skip)]
     items: Vec<SiblingRow>,
 }
@@ -205,14 +231,20 @@ struct Found {
 #[derive(Debug, Serialize)]
 struct SiblingRow {
     sibling: usize,
+    /// Null for a deletion, a set or a map.
     value: Option<JsonBytes>,
     deleted: bool,
     value_bytes: usize,
-    dot: EntryForm,
+    /// Null for a typed key, which many writes have made.
+    dot: Option<EntryForm>,
     written: String,
     written_ms: u64,
     expires_ms: Option<u64>,
     policy: ConflictPolicy,
+    #[serde(rename = "type")]
+    data_type: &'static str,
+    members: Option<Vec<JsonBytes>>,
+    fields: Option<Vec<FieldOut>>,
     #[serde(skip)]
     preview: String,
 }
@@ -220,24 +252,34 @@ struct SiblingRow {
 impl Found {
     fn new(bucket: &Name, key: &Key, got: &Got, name_of: &dyn Fn(&ClockEntry) -> Option<String>) -> Self {
         let shown = |(number, sibling): (usize, &Sibling)| {
-            let bytes = sibling.value.as_ref().map(shared::key::Value::as_bytes);
+            let (data_type, collection) = (DataType::of_sibling(sibling), Collection::of(sibling));
+            let value = sibling.value.as_ref().filter(|_| !data_type.is_some_and(DataType::is_collection));
+            let bytes = value.map(shared::key::Value::as_bytes);
             SiblingRow {
                 sibling: number,
                 value: bytes.map(JsonBytes::from),
-                deleted: bytes.is_none(),
-                value_bytes: bytes.map_or(0, <[u8]>::len),
-                dot: EntryForm::new(&sibling.dot, name_of),
+                deleted: sibling.value.is_none(),
+                value_bytes: bytes
+                    .map_or_else(|| collection.as_ref().map_or(0, Collection::bytes), <[u8]>::len),
+                dot: data_type.is_none().then(|| EntryForm::new(&sibling.dot, name_of)),
                 written: moment(sibling.wall_ms),
                 written_ms: sibling.wall_ms,
                 expires_ms: until(sibling.expires_ms),
                 policy: sibling.policy,
-                preview: bytes.map_or_else(|| "(deleted)".to_owned(), |bytes| preview(bytes, 40)),
+                data_type: data_type.unwrap_or(DataType::String).name(),
+                members: collection.as_ref().and_then(collection::members),
+                fields: collection.as_ref().and_then(collection::fields),
+                preview: match (&collection, bytes) {
+                    (Some(collection), _) => count(collection.len() as u64, noun(collection.data_type())),
+                    (None, Some(bytes)) => preview(bytes, 40),
+                    (None, None) => "(deleted)".to_owned(),
+                },
             }
         };
         let mut items: Vec<SiblingRow> = (1..).zip(&got.siblings).map(shown).collect();
         let mut clock: Vec<EntryForm> =
             got.clock.iter().map(|entry| EntryForm::new(entry, name_of)).collect();
-        tell_starts_apart(items.iter_mut().map(|item| &mut item.dot).chain(&mut clock));
+        tell_starts_apart(items.iter_mut().flat_map(|item| &mut item.dot).chain(&mut clock));
         Self {
             bucket: bucket.clone(),
             key: key.as_bytes().into(),
@@ -245,6 +287,7 @@ impl Found {
             version: Version::of(got).to_string(),
             replicas: got.replicas,
             clock,
+            data_type: DataType::of(got).unwrap_or(DataType::String).name(),
             items,
         }
     }
@@ -253,6 +296,9 @@ impl Found {
         let items = std::mem::take(&mut self.items);
         let clock = clock_for_people(&self.clock);
         let count = match items.len() {
+            1 if self.data_type != DataType::String.name() => {
+                format!("{}, version {}", self.data_type, self.version)
+            }
             1 => format!("1 value, version {}", self.version),
             several => format!("{several} siblings (concurrent writes)"),
         };
@@ -265,9 +311,9 @@ impl Item for SiblingRow {
     const COLUMNS: &[Column<Self>] = &[
         Column::new("#", |row| cell(row.sibling)),
         Column::new("WRITTEN", |row| cell(&row.written)),
-        Column::new("BY", |row| cell(row.dot.for_people())),
+        Column::new("BY", |row| or_dash(row.dot.as_ref().map(EntryForm::for_people))),
         Column::new("BYTES", |row| cell(bytes_for_people(row.value_bytes as u64))),
-        Column::wide("ACTOR", |row| cell(&row.dot.actor)),
+        Column::wide("ACTOR", |row| or_dash(row.dot.as_ref().map(|dot| &dot.actor))),
         Column::wide("EXPIRES", |row| cell(row.expires_ms.map_or_else(|| "never".to_owned(), moment))),
         Column::wide("POLICY", |row| cell(variant_name(&row.policy))),
         Column::new("VALUE", |row| cell(&row.preview)),

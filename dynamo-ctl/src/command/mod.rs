@@ -19,6 +19,7 @@ mod get;
 mod health;
 mod hint;
 mod import;
+mod inspect;
 mod keys;
 mod latency;
 mod man;
@@ -36,6 +37,7 @@ mod status;
 mod token;
 mod trace;
 mod transfer;
+pub(crate) mod types;
 mod upgrade;
 mod version;
 
@@ -55,6 +57,10 @@ pub(crate) const COMMANDS: &[Entry] = &[
     verb::<put::Put>("put"),
     verb::<delete::Delete>("delete"),
     verb::<keys::Keys>("keys"),
+    types::COUNTER,
+    types::SET,
+    types::MAP,
+    verb::<inspect::Inspect>("inspect"),
     verb::<trace::Trace>("trace"),
     verb::<explain::Explain>("explain"),
     verb::<import::Import>("import"),

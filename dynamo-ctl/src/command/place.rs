@@ -1,11 +1,16 @@
 //! Options shared by the data commands: bucket, key encoding and quorum.
 
+use std::collections::BTreeSet;
+
 use dynamo_client::shell::quoted;
-use dynamo_client::{Client, GetOptions};
+use dynamo_client::{Client, ClientError, GetOptions};
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use shared::id::BucketId;
 use shared::level::Durability;
 use shared::map::Bucket;
 use shared::token::Token;
+use shared::wire::control::{Query, Report};
 
 use crate::prelude::*;
 use crate::text::{KeyEncoding, is_fit_for_a_terminal, preview};
@@ -149,7 +154,7 @@ pub(super) struct WriteArgs {
 pub(super) fn unknown_bucket(map: &ClusterMap, bucket: &Name) -> Problem {
     let near = dynamo_client::near::near(bucket.as_str(), map.buckets.values().map(|bucket| &bucket.name));
     let known = map.buckets.values().map(|bucket| bucket.name.clone()).collect();
-    dynamo_client::ClientError::UnknownBucket { name: bucket.clone(), near, known }.into()
+    ClientError::UnknownBucket { name: bucket.clone(), near, known }.into()
 }
 
 /// Where a key lies.
@@ -194,6 +199,24 @@ impl KeyLocation {
 /// The bucket of that name, and its id.
 pub(super) fn known<'a>(map: &'a ClusterMap, name: &Name) -> Result<(BucketId, &'a Bucket), Problem> {
     map.bucket_named(name).ok_or_else(|| unknown_bucket(map, name))
+}
+
+/// Asks the fastest member which buckets are linearizable. `None` if it cannot tell.
+pub(super) async fn linearizable_buckets(app: &mut App, client: &Client) -> Option<BTreeSet<BucketId>> {
+    let (map, observer, query) = (client.map(), app.observer().await.ok()?, Query::BucketOptions);
+    let mut answers: FuturesUnordered<_> =
+        map.members.values().map(|member| observer.query(member.address, &query)).collect();
+    loop {
+        match answers.next().await? {
+            Ok(Report::BucketOptions(all)) => {
+                return Some(
+                    all.iter().filter(|(_, options)| options.linearizable).map(|(id, _)| *id).collect(),
+                );
+            }
+            Err(ClientError::NoNodeReachable { .. }) => {}
+            _ => return None,
+        }
+    }
 }
 
 #[cfg(test)]

@@ -17,8 +17,10 @@ use crate::units::duration_or_none;
 
 /// Write a value.
 ///
-/// A plain put replaces nothing. If the key has a value, the new one becomes its sibling, and a note on
+/// In a bucket that keeps siblings, a plain put replaces nothing. If the key has a value, the new one becomes its sibling, and a note on
 /// standard error says so.
+///
+/// In a last-writer-wins or linearizable bucket, a put replaces the value, even a counter, set or map.
 ///
 /// `--update` reads the key first, and replaces the versions that it read. `--context-in` replaces the
 /// versions that an earlier get returned. A linearizable bucket keeps no siblings: a plain put replaces the
@@ -113,7 +115,7 @@ impl Put {
     async fn seen(&self, client: &Client, key: &Key, app: &App) -> Result<Context, Stop> {
         let strict = self.write.strictness.wanted();
         let options = GetOptions { r: None, strict, timeout: Some(app.timeout()) };
-        Ok(client.get(&self.place.bucket, key, &options).await?.context)
+        Ok(client.get_any(&self.place.bucket, key, &options).await?.context)
     }
 
     async fn put(

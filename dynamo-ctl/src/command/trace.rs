@@ -1,16 +1,16 @@
 //! `trace`: reads or writes a key, and shows each step of the request.
 
-use dynamo_client::conditional::{Operation, Precondition};
-use dynamo_client::{Client, ClientError, Failure, GetOptions, PutOptions};
-use futures_util::StreamExt;
-use futures_util::stream::FuturesUnordered;
+mod update;
+
+use dynamo_client::conditional::{Operation, Precondition, TtlCondition};
+use dynamo_client::{Client, Failure, GetOptions, PutOptions};
 use shared::level::Durability;
-use shared::wire::control::{Query, Report};
 use shared::wire::trace::Trace as PlainTrace;
 
-use crate::command::place::{KeyLocation, Place, Strictness};
+use crate::command::place::{KeyLocation, Place, Strictness, WriteArgs, linearizable_buckets};
 use crate::command::put::{condition, would_write};
-use crate::form::trace::{EventForm, LEGEND, events, rounds};
+use crate::command::types::{errors, write};
+use crate::form::trace::{EventForm, LEGEND, events, is_convergent, rounds};
 use crate::form::verdict::Verdict;
 use crate::prelude::*;
 use crate::stdio;
@@ -25,35 +25,41 @@ use crate::units::{duration_or_none, micros_for_people};
 /// A conditional write, or a request in a linearizable bucket, shows the phases of its consensus rounds. With
 /// --update or --context-in, only the last phase is shown.
 ///
-/// A read that finds nothing exits 0. A failed request exits as get or put would.
+/// --increment and the options for members and fields update a counter, set or map. In a last-writer-wins
+/// bucket that has two phases: the coordinator reads R replicas, then replicates the result to W.
+///
+/// A read that finds nothing exits 0. A failed request exits as the untraced command would.
 #[derive(Debug, Args)]
 #[command(group(clap::ArgGroup::new("conditional").args(["if_absent", "if_match"]).requires("put")))]
+#[command(group(clap::ArgGroup::new("write").args(update::FLAGS).arg("put").multiple(true)))]
 pub(super) struct Trace {
     /// The key.
     #[arg(value_name = "KEY")]
     key: OsString,
     /// Write this value instead of reading: a literal, `-` for standard input, or @FILE for the contents of a
     /// file.
-    #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
+    #[arg(long, value_name = "VALUE", allow_hyphen_values = true, conflicts_with_all = update::FLAGS)]
     put: Option<OsString>,
     /// With --put: treat the value as a literal, even if it is `-` or starts with @.
     #[arg(long, requires = "put")]
     literal: bool,
     #[command(flatten)]
+    operations: update::UpdateArgs,
+    #[command(flatten)]
     place: Place,
     /// Read quorum, from 1 to N [default: bucket setting].
     #[arg(long, value_name = "COUNT", conflicts_with = "put")]
     r: Option<u8>,
-    /// With --put: write quorum, from 1 to N [default: bucket setting].
-    #[arg(long, value_name = "COUNT", requires = "put")]
+    /// With a write: write quorum, from 1 to N [default: bucket setting].
+    #[arg(long, value_name = "COUNT", requires = "write")]
     w: Option<u8>,
     #[command(flatten)]
     strictness: Strictness,
-    /// With --put: write durability, synced or buffered [default: bucket setting].
-    #[arg(long, value_name = "LEVEL", requires = "put")]
+    /// With a write: write durability, synced or buffered [default: bucket setting].
+    #[arg(long, value_name = "LEVEL", requires = "write")]
     durability: Option<Durability>,
-    /// With --put: time to live, or `none` for no expiry [default: bucket setting].
-    #[arg(long, value_name = "DURATION", value_parser = duration_or_none, requires = "put")]
+    /// With a write: time to live, or `none` for no expiry [default: bucket setting].
+    #[arg(long, value_name = "DURATION", value_parser = duration_or_none, requires = "write")]
     ttl: Option<Duration>,
     /// With --put: read the key first, and replace its current versions.
     #[arg(short, long, conflicts_with = "context_in", requires = "put")]
@@ -63,8 +69,8 @@ pub(super) struct Trace {
     context_in: Option<PathBuf>,
     #[command(flatten)]
     condition: condition::Condition,
-    /// With --put: show where the value would be written, without writing it.
-    #[arg(short = 'n', long, requires = "put")]
+    /// With a write: show where it would go, without writing.
+    #[arg(short = 'n', long, requires = "write")]
     dry_run: bool,
 }
 
@@ -75,11 +81,12 @@ impl Verb for Trace {
         "dynamo-ctl trace cart:42 --r 3 --strict",
         "dynamo-ctl trace cart:42 --put milk --update",
         "dynamo-ctl trace leader --put alice --if-absent --ttl 10s",
+        "dynamo-ctl trace -b shop cart:7 --add-member bread",
         "dynamo-ctl trace cart:42 -o jsonl | jq -c 'select(.counts == false) | {node, note}'",
     ];
 
     fn is_read_only(&self) -> bool {
-        self.put.is_none()
+        self.put.is_none() && self.operations.is_empty()
     }
 
     fn shape(&self) -> Option<&'static str> {
@@ -89,6 +96,10 @@ impl Verb for Trace {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let key = self.place.key(&self.key)?;
         let (client, trace) = match &self.put {
+            None if !self.operations.is_empty() => match self.update(app, &key).await? {
+                Some(traced) => traced,
+                None => return Ok(Exit::Ok),
+            },
             None => {
                 let client = app.client().await?;
                 let trace = if self.is_linearizable(app, &client).await {
@@ -96,7 +107,7 @@ impl Verb for Trace {
                 } else {
                     self.plain(
                         &client,
-                        client.trace_get(&self.place.bucket, &key, &self.get_options(app)).await?,
+                        client.trace_get_any(&self.place.bucket, &key, &self.get_options(app)).await?,
                     )
                 };
                 (client, trace)
@@ -121,6 +132,8 @@ struct Traced {
     owners: Vec<NodeId>,
     needed: u8,
     is_consensus: bool,
+    /// Whether it has several phases, each with a quorum.
+    has_phases: bool,
     events: Vec<EventForm>,
     verdict: Verdict,
     result: Result<(), Problem>,
@@ -134,23 +147,8 @@ fn problem(failure: &Failure) -> Problem {
 impl Trace {
     /// Asks the fastest member. False if it cannot tell, since a plain trace works in any bucket.
     async fn is_linearizable(&self, app: &mut App, client: &Client) -> bool {
-        let map = client.map();
-        let (Some((bucket, _)), Ok(observer)) = (map.bucket_named(&self.place.bucket), app.observer().await)
-        else {
-            return false;
-        };
-        let query = Query::BucketOptions;
-        let mut answers: FuturesUnordered<_> =
-            map.members.values().map(|member| observer.query(member.address, &query)).collect();
-        loop {
-            match answers.next().await {
-                Some(Ok(Report::BucketOptions(all))) => {
-                    return all.get(&bucket).is_some_and(|options| options.linearizable);
-                }
-                Some(Err(ClientError::NoNodeReachable { .. })) => {}
-                _ => return false,
-            }
-        }
+        let bucket = client.map().bucket_named(&self.place.bucket).map(|(id, _)| id);
+        linearizable_buckets(app, client).await.zip(bucket).is_some_and(|(all, bucket)| all.contains(&bucket))
     }
 
     fn plain(&self, client: &Client, trace: PlainTrace) -> Traced {
@@ -162,6 +160,7 @@ impl Trace {
             owners: trace.owners,
             needed: trace.needed,
             is_consensus: false,
+            has_phases: false,
         }
     }
 
@@ -177,14 +176,45 @@ impl Trace {
         let trace =
             client.trace_apply(&self.place.bucket, key, conditions, vec![operation], &options).await?;
         Ok(Traced {
-            events: rounds(&trace, &client.map()),
+            events: rounds(&trace, false, &client.map()),
             verdict: Verdict::of_update(&trace),
             result: trace.result.as_ref().map_err(problem).and_then(|updated| condition::check(key, updated)),
             coordinator: trace.proposer,
             owners: trace.owners,
             needed: trace.needed,
             is_consensus: true,
+            has_phases: true,
         })
+    }
+
+    /// Updates a counter, set or map, unless it is a dry run.
+    async fn update(&self, app: &mut App, key: &Key) -> Result<Option<(Client, Traced)>, Stop> {
+        let (bucket, mut operations) = (&self.place.bucket, self.operations.to_operations());
+        let client = app.client_to_change(self.dry_run).await?;
+        let quorum =
+            WriteArgs { w: self.w, strictness: self.strictness.clone(), durability: self.durability };
+        let options = write::options(app, self.r, &quorum);
+        if self.dry_run {
+            write::dry_run(app, &client, bucket, key, &operations, &options).await?;
+            return Ok(None);
+        }
+        operations.extend(write::expire(self.ttl, TtlCondition::Always));
+        let advise = |problem| errors::with_advice(problem, &operations, self.r);
+        let trace = client.trace_apply_convergent(bucket, key, operations.clone(), &options).await;
+        let trace = trace.map_err(|error| advise(error.into()))?;
+        let result = trace.result.as_ref().map_err(|failure| advise(problem(failure)));
+        let result = result.and_then(|updated| errors::check(bucket, key, updated));
+        let traced = Traced {
+            events: rounds(&trace, is_convergent(&trace), &client.map()),
+            verdict: Verdict::of_typed_update(&trace, result.as_ref().err()),
+            result,
+            coordinator: trace.proposer,
+            is_consensus: !is_convergent(&trace),
+            has_phases: true,
+            owners: trace.owners,
+            needed: trace.needed,
+        };
+        Ok(Some((client, traced)))
     }
 
     fn get_options(&self, app: &App) -> GetOptions {
@@ -214,7 +244,7 @@ impl Trace {
             return Ok(None);
         }
         let context = if self.update {
-            Some(client.get(bucket, key, &self.get_options(app)).await?.context)
+            Some(client.get_any(bucket, key, &self.get_options(app)).await?.context)
         } else {
             given
         };
@@ -242,15 +272,21 @@ impl Trace {
         key: &Key,
         trace: &Traced,
     ) -> Result<Document<TraceHead, EventForm>, Problem> {
-        let (map, is_write) = (client.map(), self.put.is_some());
+        let map = client.map();
         let verdict = trace.verdict.clone();
         let whereabouts = KeyLocation::of(client, &self.place.bucket, key)?;
         // Each phase of a round has a quorum, and only the last one decides.
-        let is_undecided = trace.is_consensus
-            && trace.result.as_ref().is_err_and(|problem| problem.exit != Exit::ConditionFalse);
+        let is_decided =
+            |problem: &Problem| matches!(problem.exit, Exit::ConditionFalse | Exit::Conflict | Exit::Refused);
+        let is_undecided =
+            trace.has_phases && trace.result.as_ref().is_err_and(|problem| !is_decided(problem));
         let quorum = trace.events.iter().rfind(|event| event.step == "quorum");
         let quorum_us = quorum.filter(|_| !is_undecided).map(|event| event.at_us);
-        let (request, letter) = if is_write { ("put", "W") } else { ("get", "R") };
+        let (request, letter) = match &self.put {
+            Some(_) => ("put", "W"),
+            None if self.operations.is_empty() => ("get", "R"),
+            None => ("update", "W"),
+        };
         let size = if trace.is_consensus { "majority" } else { letter };
         let coordinator = map.name_of(trace.coordinator);
         let answered = quorum_us.map_or_else(

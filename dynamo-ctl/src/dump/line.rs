@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use shared::id::{Name, NotAName};
 use shared::key::Key;
 
+use crate::dump::collection::FieldsIn;
 use crate::dump::sibling::{SiblingIn, SiblingOut, Spelled, Wanted};
 use crate::problem::SCHEMA;
 use crate::text::JsonBytes;
@@ -136,7 +137,11 @@ struct RecordIn {
     kind: Option<String>,
     bucket: Option<Name>,
     key: Spelled,
+    #[serde(rename = "type")]
+    data_type: Option<String>,
     value: Option<Spelled>,
+    members: Option<Vec<Spelled>>,
+    fields: Option<FieldsIn>,
     expires_ms: Option<u64>,
     siblings: Option<Vec<SiblingIn>>,
 }
@@ -204,7 +209,10 @@ pub fn plain(
             .transpose()
             .map_err(|error: NotAName| error.to_string())?,
         key: Spelled::Plain(key.to_owned()),
+        data_type: None,
         value: Some(Spelled::Plain(value)),
+        members: None,
+        fields: None,
         expires_ms: expires_ms.map(moment).transpose()?,
         siblings: None,
     };
@@ -224,8 +232,18 @@ impl RecordIn {
         if let (Some(moment), None) = (self.expires_ms, &self.kind) {
             in_milliseconds(moment)?;
         }
-        let siblings = match (self.value, self.siblings) {
-            (Some(value), None) => vec![SiblingIn::plain(value, self.expires_ms)],
+        let Self { data_type, value, members, fields, expires_ms, .. } = self;
+        let has_own = data_type.is_some() || value.is_some() || members.is_some() || fields.is_some();
+        let own = has_own.then(|| SiblingIn {
+            data_type,
+            value,
+            members,
+            fields,
+            expires_ms,
+            ..SiblingIn::default()
+        });
+        let siblings = match (own, self.siblings) {
+            (Some(own), None) => vec![own],
             (None, Some(siblings)) if self.expires_ms.is_none() => siblings,
             (None, Some(_)) => return Err("with `siblings`, set expires_ms on each sibling".to_owned()),
             (Some(_), Some(_)) => return Err("a record must have `value` or `siblings`, not both".to_owned()),
@@ -235,7 +253,10 @@ impl RecordIn {
             return Err("`siblings` is empty".to_owned());
         }
         let key = Key::new(Bytes::from(self.key.into_bytes()?)).map_err(|error| error.to_string())?;
-        let siblings = siblings.into_iter().map(SiblingIn::into_wanted).collect::<Result<_, _>>()?;
+        let siblings: Vec<_> = siblings.into_iter().map(SiblingIn::into_wanted).collect::<Result<_, _>>()?;
+        if siblings.len() > 1 && siblings.iter().any(|sibling| sibling.collection.is_some()) {
+            return Err("a set or a map cannot have siblings".to_owned());
+        }
         Ok(Record { bucket: self.bucket, key, siblings })
     }
 }
@@ -257,6 +278,7 @@ mod tests {
     use shared::map::ConflictPolicy;
     use shared::wire::client::{ClockEntry, Sibling};
     use shared::wire::conflict::Circumstances;
+    use shared::wire::types::Collection;
 
     use super::*;
     use crate::form::sample;
@@ -299,6 +321,31 @@ mod tests {
     }
 
     #[test]
+    fn any_set_or_map_survives_an_export_and_a_damaged_one_never_panics() {
+        for seed in 0..300_u32 {
+            let random = *blake3::hash(&seed.to_le_bytes()).as_bytes();
+            let piece = |at: usize| Value::from(random[at..at + usize::from(random[at] % 4)].to_vec());
+            let places = 0..=usize::from(random[31] % 20);
+            let collection = match seed % 2 {
+                0 => Collection::Set(places.map(piece).collect()),
+                _ => Collection::Map(places.map(|at| (piece(at), piece(at + 5))).collect()),
+            };
+            let mut found = Sibling { value: Some(collection.encode()), ..sibling(None, Some(7)) };
+            found.dot.actor = collection.data_type().actor();
+            let siblings = vec![SiblingOut::new(&found, &sample::map())];
+            let mut line =
+                record(&RecordOut { bucket: "b".parse().unwrap(), key: b"k"[..].into(), siblings });
+            let Ok(Line::Record(parsed)) = read(&line) else { panic!("seed {seed}") };
+            let wanted = &parsed.siblings[0];
+            assert_eq!((&wanted.value, &wanted.collection), (&None, &Some(collection)), "seed {seed}");
+            assert!(wanted.is(&found), "seed {seed}");
+            let at = usize::from(random[30]) % line.len();
+            line[at] = random[29];
+            let _ = read(&line);
+        }
+    }
+
+    #[test]
     fn lines_may_be_written_by_hand() {
         let Ok(Line::Record(record)) = read(br#"{"key":"cart:42","value":"milk"}"#) else {
             panic!("no record")
@@ -306,7 +353,7 @@ mod tests {
         assert_eq!((record.bucket, record.key), (None, Key::new("cart:42").unwrap()));
         assert_eq!(
             record.siblings,
-            [Wanted { value: Some("milk".into()), expires_ms: None, written_ms: None }]
+            [Wanted { value: Some("milk".into()), collection: None, expires_ms: None, written_ms: None }]
         );
         assert_eq!(read(b" \t\r"), Ok(Line::Blank));
     }
@@ -347,6 +394,14 @@ mod tests {
             (r#"{"key":"a","siblings":[{"value":"b","deleted":true}]}"#, "not both"),
             (r#"{"key":"a","value":"b","siblings":[]}"#, "not both"),
             (r#"{"key":"a","bucket":"a b","value":"b"}"#, "`a b` is not a valid name"),
+            (r#"{"key":"a","members":[]}"#, "the set is empty"),
+            (r#"{"key":"a","members":["b"],"value":"c"}"#, "cannot have `value`"),
+            (r#"{"key":"a","members":["b"],"fields":{"c":"d"}}"#, "a set has only `members`"),
+            (r#"{"key":"a","type":"map","members":["b"]}"#, "a map only `fields`"),
+            (r#"{"key":"a","type":"list","members":["b"]}"#, "unknown type `list`"),
+            (r#"{"key":"a","fields":{"b":"1","b":"2"}}"#, "the field `b` twice"),
+            (r#"{"key":"a","fields":{"b":1}}"#, "expected \"text\", {"),
+            (r#"{"key":"a","siblings":[{"members":["b"]},{"value":"c"}]}"#, "cannot have siblings"),
             (r#"{"kind":"sibling","value":"b"}"#, "cannot import a line of kind `sibling`"),
             (r#"{"schema":2,"kind":"record","key":"a","later":1}"#, "schema 2; this version supports 1"),
         ] {

@@ -1,6 +1,7 @@
 //! Code shared by `export`, `import` and backups: the line format, checkpoints, rate limits and progress.
 
 pub mod checkpoint;
+pub mod collection;
 pub mod flow;
 pub mod line;
 pub mod pace;

@@ -1,4 +1,4 @@
-//! One sibling in an export record: its value or tombstone, expiry, timestamp and coordinator. An import
+//! One sibling in an export record: its value, collection or tombstone, expiry, timestamp and coordinator. An import
 //! restores the timestamp but not the coordinator.
 
 use base64::Engine as _;
@@ -7,7 +7,9 @@ use serde::{Deserialize, Serialize};
 use shared::key::Value;
 use shared::map::ClusterMap;
 use shared::wire::client::Sibling;
+use shared::wire::types::{Collection, DataType};
 
+use super::collection::{self, FieldOut, FieldsIn};
 use crate::text::JsonBytes;
 use crate::units::until;
 
@@ -39,6 +41,13 @@ impl Spelled {
 /// One version of a key, as it is written into a record.
 #[derive(Debug, Serialize)]
 pub struct SiblingOut {
+    /// Only for a set or a map. Releases before 0.3 reject these fields, and read a counter as a string.
+    #[serde(rename = "type", skip_serializing_if = "Option::is_none")]
+    data_type: Option<&'static str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    members: Option<Vec<JsonBytes>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    fields: Option<Vec<FieldOut>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     value: Option<JsonBytes>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -53,13 +62,23 @@ pub struct SiblingOut {
 impl SiblingOut {
     /// As a get found it.
     pub fn new(sibling: &Sibling, map: &ClusterMap) -> Self {
-        Self { written_by: sibling.dot.node.map(|node| map.name_of(node)), ..Self::unsigned(sibling) }
+        let writer = sibling.dot.node.filter(|_| DataType::of_sibling(sibling).is_none());
+        Self { written_by: writer.map(|node| map.name_of(node)), ..Self::unsigned(sibling) }
     }
 
     /// Without the node that wrote it, whose name may be forgotten while the value stays.
     pub fn unsigned(sibling: &Sibling) -> Self {
+        let data_type = DataType::of_sibling(sibling).filter(|held| held.is_collection());
+        let held = Collection::of(sibling);
         Self {
-            value: sibling.value.as_ref().map(|value| value.as_bytes().into()),
+            data_type: data_type.map(DataType::name),
+            members: held.as_ref().and_then(collection::members),
+            fields: held.as_ref().and_then(collection::fields),
+            value: sibling
+                .value
+                .as_ref()
+                .filter(|_| data_type.is_none())
+                .map(|value| value.as_bytes().into()),
             deleted: sibling.value.is_none(),
             expires_ms: until(sibling.expires_ms),
             written_ms: sibling.wall_ms,
@@ -72,20 +91,26 @@ impl SiblingOut {
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SiblingIn {
-    value: Option<Spelled>,
+    #[serde(rename = "type")]
+    pub(super) data_type: Option<String>,
+    pub(super) value: Option<Spelled>,
+    pub(super) members: Option<Vec<Spelled>>,
+    pub(super) fields: Option<FieldsIn>,
     #[serde(default)]
-    deleted: bool,
-    expires_ms: Option<u64>,
-    written_ms: Option<u64>,
+    pub(super) deleted: bool,
+    pub(super) expires_ms: Option<u64>,
+    pub(super) written_ms: Option<u64>,
     #[serde(rename = "written_by")]
-    _written_by: Option<String>,
+    pub(super) _written_by: Option<String>,
 }
 
 /// What is to be there.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Wanted {
-    /// The bytes; `None`: somebody deleted the key at the same time.
+    /// The bytes; `None` for a collection, or if somebody deleted the key at the same time.
     pub value: Option<Value>,
+    /// A set or a map. It is the only version of its key.
+    pub collection: Option<Collection>,
     /// When it hides, in milliseconds since 1970.
     pub expires_ms: Option<u64>,
     /// When it was first written, if the input says so.
@@ -93,20 +118,20 @@ pub struct Wanted {
 }
 
 impl SiblingIn {
-    /// What a line of a key and a value says.
-    pub fn plain(value: Spelled, expires_ms: Option<u64>) -> Self {
-        Self { value: Some(value), expires_ms, ..Self::default() }
-    }
-
     /// What is to be there.
     pub fn into_wanted(self) -> Result<Wanted, String> {
+        let collection = collection::read(self.data_type.as_deref(), self.members, self.fields)?;
         let value = match (self.value, self.deleted) {
+            (None, false) if collection.is_some() => None,
+            _ if collection.is_some() => {
+                return Err("a set or a map cannot have `value` or `deleted`".to_owned());
+            }
             (Some(value), false) => Some(Value::from(value.into_bytes()?)),
             (None, true) => None,
             (Some(_), true) => return Err("a sibling must have `value` or `deleted`, not both".to_owned()),
             (None, false) => return Err("a sibling is missing its `value`".to_owned()),
         };
-        Ok(Wanted { value, expires_ms: self.expires_ms, written_ms: self.written_ms })
+        Ok(Wanted { value, collection, expires_ms: self.expires_ms, written_ms: self.written_ms })
     }
 }
 
@@ -118,7 +143,17 @@ impl Wanted {
             (Some(wanted), Some(found)) => wanted.abs_diff(found) <= EXPIRY_TOLERANCE_MS,
             _ => false,
         };
-        expires_with && self.value == found.value
+        expires_with
+            && if DataType::of_sibling(found).is_some_and(DataType::is_collection) {
+                self.collection.is_some() && self.collection == Collection::of(found)
+            } else {
+                self.collection.is_none() && self.value == found.value
+            }
+    }
+
+    /// Whether it is a tombstone.
+    pub fn is_deletion(&self) -> bool {
+        self.value.is_none() && self.collection.is_none()
     }
 
     /// Whether this version is the original write or a restored copy, rather than a later write of the same bytes.
@@ -133,6 +168,7 @@ impl Wanted {
 
     /// How many bytes.
     pub fn bytes(&self) -> u64 {
-        self.value.as_ref().map_or(0, |value| value.len() as u64)
+        (self.value.as_ref().map_or(0, Value::len) + self.collection.as_ref().map_or(0, Collection::bytes))
+            as u64
     }
 }

@@ -18,6 +18,8 @@ const UNTIL: &[Exit] = &[Unknown, NotFinished];
 const WRITE: &[Exit] = &[Conflict, Quorum, Unknown, Refused];
 /// An action on individual nodes, which needs no quorum.
 const NODE_ACTION: &[Exit] = &[Unknown, Refused];
+/// A quorum read of a key that has to be of one type.
+const TYPED_READ: &[Exit] = &[Conflict, Quorum, Refused];
 /// Computing a plan.
 const PLAN: &[Exit] = &[Conflict, Refused];
 
@@ -55,19 +57,29 @@ const COMMANDS: &[(&str, &[&[Exit]])] = &[
     ("conflict show", &[CONNECT, &[Quorum]]),
     ("conflict stats", &[CONNECT, UNTIL, &[Partly]]),
     ("conflict watch", &[CONNECT]),
+    ("counter add", &[CONNECT, WRITE]),
+    ("counter compact", &[CONNECT, WRITE]),
+    ("counter get", &[CONNECT, TYPED_READ]),
     ("delete", &[CONNECT, WRITE, &[Partly, ConditionFalse]]),
     ("doctor", &[CONNECT, UNTIL, &[Refused, Degraded]]),
     ("explain", &[&[NotFound]]),
     ("export", &[CONNECT, &[Partly, Conflict, Refused]]),
-    ("get", &[CONNECT, &[Conflict, Quorum, Refused]]),
+    ("get", &[CONNECT, &[Partly, Conflict, Quorum, Refused]]),
     ("health", &[CONNECT, UNTIL, &[Degraded]]),
     ("hint drop", &[CONNECT, NODE_ACTION, &[Partly, Conflict, NotFinished]]),
     ("hint list", &[CONNECT, UNTIL, &[Partly]]),
     ("hint send", &[CONNECT, NODE_ACTION, &[Partly, NotFinished]]),
     ("import", &[CONNECT, &[Partly, Conflict, Refused]]),
+    ("inspect", &[CONNECT, &[Partly, Quorum, Refused]]),
     ("keys", &[CONNECT, &[Partly]]),
     ("latency", &[CONNECT, UNTIL, &[Partly]]),
     ("man", &[&[NotFound, Refused]]),
+    ("map count", &[CONNECT, TYPED_READ]),
+    ("map fields", &[CONNECT, TYPED_READ, &[Partly]]),
+    ("map get", &[CONNECT, TYPED_READ]),
+    ("map list", &[CONNECT, TYPED_READ, &[Partly]]),
+    ("map remove", &[CONNECT, WRITE]),
+    ("map set", &[CONNECT, WRITE]),
     ("metrics", &[CONNECT]),
     ("node config", &[CONNECT, UNTIL, &[Partly, Refused]]),
     ("node drain", &[CONNECT, NODE_ACTION, &[NotFinished]]),
@@ -108,6 +120,11 @@ const COMMANDS: &[(&str, &[&[Exit]])] = &[
     ("ring history", &[CONNECT]),
     ("ring owners", &[CONNECT]),
     ("ring show", &[CONNECT, UNTIL]),
+    ("set add", &[CONNECT, WRITE]),
+    ("set contains", &[CONNECT, TYPED_READ, &[Partly]]),
+    ("set count", &[CONNECT, TYPED_READ]),
+    ("set members", &[CONNECT, TYPED_READ, &[Partly]]),
+    ("set remove", &[CONNECT, WRITE]),
     ("slowlog", &[CONNECT, &[Partly, Refused]]),
     ("status", &[CONNECT, UNTIL, &[Degraded]]),
     ("token issue", &[CONNECT, WRITE]),

@@ -49,10 +49,15 @@ impl EntryForm {
 
     /// As the paper writes it: `(node-a, 3)`; `(node-a#5d3f, 3)` where another start of that node stands beside it.
     pub fn for_people(&self) -> String {
+        format!("({}, {})", self.writer(), self.counter)
+    }
+
+    /// The node, with its start where another one stands beside it.
+    pub fn writer(&self) -> String {
         let node = self.node.as_deref().unwrap_or(&self.actor);
         match self.actor.get(..START_DIGITS) {
-            Some(start) if self.is_one_of_several_starts => format!("({node}#{start}, {})", self.counter),
-            _ => format!("({node}, {})", self.counter),
+            Some(start) if self.is_one_of_several_starts => format!("{node}#{start}"),
+            _ => node.to_owned(),
         }
     }
 }

@@ -4,9 +4,11 @@ use serde::Serialize;
 use shared::map::ClusterMap;
 use shared::wire::repair::{Quarantined, QuarantinedValue};
 
+use crate::command::types::write::noun;
+use crate::dump::collection::{self, FieldOut};
 use crate::output::{Column, Item, cell};
 use crate::text::{JsonBytes, preview};
-use crate::units::{bytes_for_people, moment, until};
+use crate::units::{bytes_for_people, count, moment, until};
 
 /// A record that a node has set aside.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -19,7 +21,10 @@ pub struct QuarantinedForm {
     pub bytes: u64,
     /// Whether it cannot be read.
     pub damaged: bool,
+    /// Empty for a set or a map.
     pub values: Vec<ValueForm>,
+    pub members: Option<Vec<JsonBytes>>,
+    pub fields: Option<Vec<FieldOut>>,
     #[serde(skip)]
     name: String,
     #[serde(skip)]
@@ -49,6 +54,7 @@ impl QuarantinedForm {
         let previews = record.values.iter().map(|one| {
             one.value.as_ref().map_or_else(|| "(deleted)".to_owned(), |value| preview(value.as_bytes(), 40))
         });
+        let held = record.collection().map(|(collection, _)| collection);
         let damaged = record.values.is_empty();
         Self {
             node: node.to_owned(),
@@ -57,9 +63,17 @@ impl QuarantinedForm {
             quarantined: moment(record.at_ms),
             bytes: record.bytes,
             damaged,
-            values: record.values.iter().map(value).collect(),
+            values: record.values.iter().filter(|_| held.is_none()).map(value).collect(),
+            members: held.as_ref().and_then(collection::members),
+            fields: held.as_ref().and_then(collection::fields),
             name: preview(record.key.as_bytes(), 80),
-            preview: if damaged { "(corrupt)".to_owned() } else { previews.collect::<Vec<_>>().join(" | ") },
+            preview: match &held {
+                _ if damaged => "(corrupt)".to_owned(),
+                Some(held) => {
+                    format!("({}, {})", held.data_type(), count(held.len() as u64, noun(held.data_type())))
+                }
+                None => previews.collect::<Vec<_>>().join(" | "),
+            },
         }
     }
 }

@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 
 use serde::Serialize;
+use shared::error::Failure;
 use shared::id::NodeId;
 use shared::level::Durability;
 use shared::map::ClusterMap;
 use shared::wire::client::ClockEntry;
-use shared::wire::conditional::{RoundEvent, RoundStep, UpdateTrace};
+use shared::wire::conditional::{RoundEvent, RoundPhase, RoundStep, UpdateTrace};
 use shared::wire::trace::{Trace, TraceEvent, TraceStep};
+use shared::wire::update::Version;
 
 use crate::form::clock::{EntryForm, clock_for_people, tell_starts_apart};
 use crate::output::{Column, Item, Tone, cell};
@@ -29,7 +31,7 @@ pub struct EventForm {
     pub node: String,
     pub node_id: String,
     pub step: &'static str,
-    /// In a consensus round: read, prepare, accept or commit.
+    /// In a consensus round: read, prepare, accept or commit. In a convergent update: read or replicate.
     pub phase: Option<&'static str>,
     pub stands_in_for: Option<String>,
     pub clock: Option<Vec<EntryForm>>,
@@ -61,6 +63,8 @@ enum Part {
     Write,
     /// A write that it coordinates.
     OwnWrite,
+    /// A convergent update, whose quorums need not be majorities.
+    Convergent,
 }
 
 /// Everything that happened, in order.
@@ -68,8 +72,19 @@ pub fn events(trace: &Trace, is_write: bool, map: &ClusterMap) -> Vec<EventForm>
     waterfall(&trace.events, trace.coordinator, is_write, map)
 }
 
-/// The same for consensus rounds.
-pub fn rounds(trace: &UpdateTrace, map: &ClusterMap) -> Vec<EventForm> {
+/// Whether an update that was allowed to run without consensus did so.
+pub fn is_convergent(trace: &UpdateTrace) -> bool {
+    match &trace.result {
+        Ok(updated) => updated.version == Version::unknown(),
+        Err(Failure::NoMajority { .. }) => false,
+        Err(_) => {
+            trace.events.iter().all(|event| matches!(event.phase, RoundPhase::Read | RoundPhase::Replicate))
+        }
+    }
+}
+
+/// The same for the phases of an update.
+pub fn rounds(trace: &UpdateTrace, is_convergent: bool, map: &ClusterMap) -> Vec<EventForm> {
     let convert = |event: &RoundEvent| {
         let step = match &event.step {
             RoundStep::Sent => TraceStep::Asked { stands_in_for: None },
@@ -93,6 +108,9 @@ pub fn rounds(trace: &UpdateTrace, map: &ClusterMap) -> Vec<EventForm> {
             clock: None,
             dots: None,
             same: None,
+            // The trace has only W.
+            reached: form.reached.filter(|_| !is_convergent || event.phase != RoundPhase::Read),
+            part: if is_convergent { Part::Convergent } else { form.part },
             ..form
         })
         .collect()
@@ -181,6 +199,7 @@ impl EventForm {
             let what = match self.step {
                 "asked" => "sent",
                 "answered" => "acknowledged",
+                "quorum" if self.part == Part::Convergent => "quorum reached",
                 "quorum" => "majority reached",
                 _ => self.reason.as_deref().unwrap_or_default(),
             };
@@ -192,7 +211,7 @@ impl EventForm {
             "asked" => {
                 let asked = match self.part {
                     Part::Read | Part::OwnRead => "read requested",
-                    Part::Write => "write sent",
+                    Part::Write | Part::Convergent => "write sent",
                     Part::OwnWrite => "write received",
                 };
                 for_whom.map_or_else(|| asked.to_owned(), |whom| format!("{asked}, as fallback for {whom}"))

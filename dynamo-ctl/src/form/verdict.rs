@@ -5,8 +5,10 @@ use shared::key::Value;
 use shared::level::Durability;
 use shared::wire::conditional::UpdateTrace;
 use shared::wire::trace::{Trace, TracedAnswer};
-use shared::wire::update::Output;
+use shared::wire::types::{Collection, DataType};
+use shared::wire::update::{OperationError, Output};
 
+use crate::problem::Problem;
 use crate::units::{bytes_for_people, count};
 
 /// How a traced request ended.
@@ -32,6 +34,11 @@ pub struct Verdict {
     pub code: Option<&'static str>,
     /// What the failure says.
     pub error: Option<String>,
+    /// Of a read that found a typed key: `counter`, `set`, `map`, or `string` if only its TTL merges.
+    #[serde(rename = "type")]
+    pub data_type: Option<&'static str>,
+    /// Of an update of a counter, set or map: whether it changed the key.
+    pub written: Option<bool>,
 }
 
 impl Verdict {
@@ -42,12 +49,15 @@ impl Verdict {
             Err(failure) => Self::failed(failure.code(), failure.to_string()),
             Ok(TracedAnswer::Got(got)) => {
                 let values = || got.siblings.iter().filter_map(|sibling| sibling.value.as_ref());
+                let collection = got.siblings.iter().find_map(Collection::of);
+                let bytes = collection.map_or_else(|| values().map(Value::len).sum(), |held| held.bytes());
                 let number = |length: usize| u32::try_from(length).unwrap_or(u32::MAX);
                 Self {
                     found: Some(values().next().is_some()),
                     siblings: Some(number(got.siblings.len())),
                     deletions: Some(number(got.siblings.len() - values().count())),
-                    value_bytes: Some(values().map(Value::len).sum::<usize>() as u64),
+                    value_bytes: Some(bytes as u64),
+                    data_type: DataType::of(got).map(DataType::name),
                     replicas: Some(got.replicas),
                     ..nothing
                 }
@@ -77,7 +87,24 @@ impl Verdict {
             Ok(None) => Self::failed("precondition-failed", "condition not met".to_owned()),
             Ok(Some(Ok(Output::Absent))) => read(false, 0),
             Ok(Some(Ok(Output::Value(value)))) => read(true, value.len()),
+            Ok(Some(Err(OperationError::WrongType(held)))) => {
+                Self { data_type: Some(held.name()), value_bytes: None, ..read(true, 0) }
+            }
             Ok(Some(_)) => Self { fallbacks: Some(0), durability: Some(Durability::Synced), ..done },
+        }
+    }
+
+    /// How an update of a counter, set or map ended.
+    pub fn of_typed_update(trace: &UpdateTrace, problem: Option<&Problem>) -> Self {
+        if let Some(problem) = problem {
+            return Self::failed(problem.code, problem.error.clone());
+        }
+        let is_written = trace.result.as_ref().is_ok_and(|updated| updated.is_written);
+        Self {
+            ok: true,
+            written: Some(is_written),
+            replicas: is_written.then_some(trace.needed),
+            ..Self::default()
         }
     }
 
@@ -94,15 +121,21 @@ impl Verdict {
         let deletions = u64::from(self.deletions.unwrap_or(0));
         let replicas = count(self.replicas.unwrap_or(0).into(), "replica");
         match (self.found, self.durability) {
+            _ if self.written == Some(true) => format!("written to {replicas}"),
+            _ if self.written == Some(false) => "nothing to change".to_owned(),
             (Some(true), _) => {
-                let values = count(siblings - deletions, "value");
+                let values = self
+                    .data_type
+                    .map_or_else(|| count(siblings - deletions, "value"), |name| format!("a {name}"));
                 let deleted = if deletions > 0 {
                     format!(" and {}", count(deletions, "tombstone"))
                 } else {
                     String::new()
                 };
-                let bytes = bytes_for_people(self.value_bytes.unwrap_or(0));
-                format!("found: {values}{deleted}, {bytes}, from {replicas}")
+                let bytes = self
+                    .value_bytes
+                    .map_or_else(String::new, |bytes| format!(", {}", bytes_for_people(bytes)));
+                format!("found: {values}{deleted}{bytes}, from {replicas}")
             }
             (Some(false), _) => format!("not found on {replicas}"),
             (None, durability) => {

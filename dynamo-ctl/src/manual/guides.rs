@@ -6,6 +6,8 @@ use dynamo_handouts::{Page, prose};
 pub const FIRST_CLUSTER: &str = include_str!("../../../shared/docs/first-cluster.md");
 /// The source of `dynamo-applications(7)`.
 pub const APPLICATIONS: &str = include_str!("../../../shared/docs/applications.md");
+/// The source of `dynamo-types(7)`.
+pub const TYPES: &str = include_str!("../../../shared/docs/types.md");
 /// The source of `dynamo-operations(7)`.
 pub const OPERATIONS: &str = include_str!("../../../shared/docs/operations.md");
 /// The source of `dynamo-backup(7)`.
@@ -42,6 +44,13 @@ const GUIDES: &[Guide] = &[
         file: "applications.md",
         text: APPLICATIONS,
         see_also: "`dynamo-ctl-token`(1), `dynamo-ctl-bucket-set`(1), `dynamo-node.toml`(5)",
+    },
+    Guide {
+        name: "dynamo-types",
+        summary: "counters, sets and maps that merge by themselves",
+        file: "types.md",
+        text: TYPES,
+        see_also: "`dynamo-ctl-counter`(1), `dynamo-ctl-set`(1), `dynamo-ctl-map`(1), `dynamo-ctl-inspect`(1)",
     },
     Guide {
         name: "dynamo-operations",

@@ -38,5 +38,6 @@ mod shapes;
 mod site;
 mod space;
 mod surroundings;
+mod types;
 mod unit;
 mod write_order;

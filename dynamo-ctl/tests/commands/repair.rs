@@ -14,7 +14,7 @@ use crate::book::Book;
 const TASK_MAX: &str = "5m";
 
 /// Longer than anything here takes in the background, on any machine.
-const OVER: Duration = Duration::from_mins(3);
+pub(crate) const OVER: Duration = Duration::from_mins(3);
 
 fn expect(lab: &Lab, code: i32, line: &[&str]) -> Output {
     let output = lab.ctl(line);
@@ -78,11 +78,11 @@ fn replicas_are_compared_and_read_back_at_once_and_whoever_is_down_is_told() {
 }
 
 /// Everything that is deleted goes as soon as may be.
-const REAPS_SOON: &str =
+pub(crate) const REAPS_SOON: &str =
     "[core]\nrequest_timeout_max_ms = 4000\nreap_after_ms = 4500\nreap_interval_ms = 500\n";
 
 /// A copy of a folder, in place of what is there.
-fn copy(from: &Path, to: &Path) {
+pub(crate) fn copy(from: &Path, to: &Path) {
     if to.exists() {
         fs::remove_dir_all(to).unwrap();
     }
@@ -91,7 +91,7 @@ fn copy(from: &Path, to: &Path) {
 }
 
 /// How many records all nodes hold together.
-fn records(lab: &Lab) -> u64 {
+pub(crate) fn records(lab: &Lab) -> u64 {
     let status = lab.ctl(&["status", "-o", "json", "--timeout", "10s"]);
     let status: Value = serde_json::from_slice(&status.stdout).unwrap();
     items(&status).iter().map(|node| node["records"].as_u64().unwrap_or(0)).sum()

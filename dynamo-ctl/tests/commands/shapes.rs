@@ -101,6 +101,38 @@ fn data(lab: &Lab, book: &mut Book) {
     book.note(lab, "bucket show", 0, &["bucket", "show", "carts"]);
 }
 
+fn types(lab: &Lab, book: &mut Book) {
+    expect(lab, 0, &["bucket", "set", "shop", "--create", "--conflicts", "lww"]);
+    for (command, arguments) in [
+        ("counter add", "visits 5"),
+        ("counter get", "visits"),
+        ("inspect", "visits"),
+        ("counter compact", "visits"),
+        ("set add", "cart milk eggs --ttl 1h"),
+        ("set add --dry-run", "cart bread"),
+        ("set remove", "cart eggs"),
+        ("set members", "cart"),
+        ("set contains", "cart milk"),
+        ("set count", "cart"),
+        ("inspect", "cart"),
+        ("get", "cart"),
+        ("trace", "cart"),
+        ("map set", "user name Ada city London"),
+        ("map remove", "user city"),
+        ("map get", "user name"),
+        ("map list", "user"),
+        ("map fields", "user"),
+        ("map count", "user"),
+        ("inspect", "user"),
+        ("get", "user"),
+    ] {
+        let line = format!("{command} {arguments} --bucket shop");
+        book.note(lab, command, 0, &line.split(' ').collect::<Vec<_>>());
+    }
+    book.note(lab, "trace --put", 0, &["trace", "visits", "--increment", "1", "--bucket", "shop"]);
+    book.note_lines("export", &expect(lab, 0, &["export", "--bucket", "shop"]));
+}
+
 /// Many keys at once.
 fn pipes(lab: &Lab, book: &mut Book) {
     let exported = expect(lab, 0, &["export", "--prefix", "cart:"]);
@@ -316,6 +348,7 @@ fn machine_output_only_grows_and_a_death_is_told() {
     let mut book = Book::open();
     prepare(&lab);
     data(&lab, &mut book);
+    types(&lab, &mut book);
     pipes(&lab, &mut book);
     looking(&lab, &mut book);
     latency(&lab, &mut book);

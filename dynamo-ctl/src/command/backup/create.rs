@@ -11,7 +11,7 @@ use shared::wire::options::BucketOptions;
 
 use super::announce::announce;
 use super::copier::{Copied, Copier, Task};
-use super::folder::{FORMAT, Folder, Manifest, Roots, SavedBucket, Scope};
+use super::folder::{FORMAT, FORMAT_WITH_COLLECTIONS, Folder, Manifest, Roots, SavedBucket, Scope};
 use super::inspect::BackupRow;
 use super::lock::Locking;
 use super::source::Source;
@@ -179,6 +179,9 @@ fn tasks<'a>(manifest: &Manifest, map: &ClusterMap, slices: &[&'a [PartitionId]]
 fn append(manifest: &mut Manifest, mut copied: Copied) {
     for bucket in &mut manifest.buckets {
         if let Some((slice, added_bytes)) = copied.slices.remove(&bucket.id) {
+            if slice.has_collections {
+                manifest.format = FORMAT_WITH_COLLECTIONS;
+            }
             bucket.slices.push(slice);
             manifest.added_bytes += added_bytes;
         } else {

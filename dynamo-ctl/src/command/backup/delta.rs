@@ -6,6 +6,7 @@ use std::io;
 use shared::id::BucketId;
 use shared::token::{PartitionId, Partitions, Token};
 use shared::wire::client::Got;
+use shared::wire::types::DataType;
 
 use super::folder::{Folder, LayerWriter, Slice};
 use crate::dump::line::{self, RecordOut};
@@ -64,7 +65,12 @@ impl Delta {
             return Ok(());
         }
         let layers = base.layers.iter().map(|layer| folder.recheck(layer)).collect::<Result<_, _>>()?;
-        let mut slice = Slice { keys: base.keys, layers, expires_ms: base.expires_ms.filter(|_| skips) };
+        let mut slice = Slice {
+            keys: base.keys,
+            layers,
+            expires_ms: base.expires_ms.filter(|_| skips),
+            has_collections: base.has_collections && skips,
+        };
         let mut known = BTreeMap::new();
         if !is_same {
             let (records, damage) = folder.records(&slice);
@@ -96,6 +102,7 @@ impl Delta {
         }
         let expiries = got.siblings.iter().filter_map(|sibling| sibling.expires_ms);
         self.slice.expires_ms = expiries.chain(self.slice.expires_ms).min();
+        self.slice.has_collections |= DataType::of(got).is_some_and(DataType::is_collection);
         self.slice.keys += 1;
         Ok(line.len() as u64)
     }

@@ -9,7 +9,8 @@
 //! A slice is a 64th of the ring. Its first layer has all its keys, and each later one what changed. Backups share layers, and no
 //! manifest refers to another.
 //!
-//! Releases before 0.3 ignore `roots`, `expires_ms` and `checksum`, and write manifests without them.
+//! Releases before 0.3 ignore `roots`, `expires_ms` and `checksum`, and write manifests without them. They cannot
+//! restore a set or a map, so a manifest that may have one has format 2, which they refuse.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::fs::{self, DirBuilder, File};
@@ -30,6 +31,7 @@ use crate::dump::sibling::Spelled;
 use crate::prelude::*;
 
 pub(super) const FORMAT: u32 = 1;
+pub(super) const FORMAT_WITH_COLLECTIONS: u32 = 2;
 
 /// A key and its line in a layer.
 pub(super) type KeyLine = (Key, Vec<u8>);
@@ -81,6 +83,9 @@ pub(super) struct Slice {
     /// No saved value expires before this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) expires_ms: Option<u64>,
+    /// Whether it may have a set or a map.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_collections: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -296,7 +301,8 @@ fn read_manifest(path: &Path) -> Result<Manifest, Problem> {
         lines.next().filter(|first| lines.next() == Some(&format!("\"{}\"", blake3::hash(first.as_bytes()))));
     let value: serde_json::Value =
         serde_json::from_str(whole.ok_or_else(|| damaged(path, "checksum mismatch"))?).unwrap_or_default();
-    if value.get("format") != Some(&FORMAT.into()) {
+    if ![FORMAT, FORMAT_WITH_COLLECTIONS].iter().any(|format| value.get("format") == Some(&(*format).into()))
+    {
         return Err(Problem::new(
             Exit::Refused,
             "refused",

@@ -16,6 +16,7 @@ use crate::command::import::apply::{ImportOptions, LineResult, Work};
 use crate::command::import::batches::Batches;
 use crate::command::import::policy::{Absent, Fate, Policy};
 use crate::command::import::writes::Purpose;
+use crate::command::place::linearizable_buckets;
 use crate::consent::agreed;
 use crate::dump::line::{self, Line};
 use crate::dump::window::DEFAULT_CONCURRENCY;
@@ -34,6 +35,9 @@ const FAILURES_MAX: u64 = 100;
 /// Applications can keep writing. Restored values keep their timestamps, so under last-writer-wins a
 /// concurrent write wins; in other buckets it becomes a sibling. If keys exceed the --value-max or
 /// --siblings-max saved with their bucket, those limits are lifted while the bucket is restored.
+///
+/// A counter is restored as its number, not added to. A set or a map is replaced as a whole, which needs a
+/// majority of the key's replicas, and only if it differs from the backup.
 ///
 /// Each file is verified before it is used. If the backup is corrupt, the intact parts are restored and the
 /// rest is reported. Exits 3 if keys could not be read or written, and 1 if none could be read. After an
@@ -155,12 +159,14 @@ impl Verb for Restore {
             throttle: Throttle::new("restore", &self.limits, &app.output),
         };
         run.throttle.level.parts = Some((0, manifest.slices().count() as u64));
+        let linearizable = if self.dry_run { linearizable_buckets(app, &client).await } else { None };
         let mut items = Vec::new();
         for saved in &manifest.buckets {
             let name = self.into.as_ref().unwrap_or(&saved.settings.name);
             let mut how = self.options(saved, is_origin && *name == saved.settings.name);
             let mut destination = Destination::new(&members, &client, name, saved);
             destination.prepare(app, !self.dry_run && how.absent != Absent::Left).await?;
+            how.linearizable.clone_from(&linearizable);
             how.get.r = destination.current().map(|bucket| read_quorum(&map, &bucket));
             let row = run.bucket(app, saved, &mut destination, &how).await;
             if may_write(&how) {
@@ -216,6 +222,7 @@ impl Restore {
             get: GetOptions::default(),
             put: PutOptions::default(),
             dry_run: self.dry_run,
+            linearizable: None,
             is_interrupted: Arc::default(),
         }
     }

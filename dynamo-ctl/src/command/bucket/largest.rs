@@ -99,7 +99,8 @@ impl Verb for BucketLargest {
                 key: key.as_bytes().into(),
                 bucket: map.buckets.get(&bucket)?.name.to_string(),
                 bytes,
-                siblings,
+                // A typed key may have entries and no plain version.
+                siblings: siblings.max(1),
             })
         });
         let partly = format!("only {} could be read", coverage.whole().text);

@@ -27,7 +27,7 @@ pub(super) async fn traced(
     options: &GetOptions,
     output: &mut Output,
 ) -> Result<Reading, Problem> {
-    let why = match client.trace_get(bucket, key, options).await {
+    let why = match client.trace_get_any(bucket, key, options).await {
         Ok(Trace { result: Ok(TracedAnswer::Got(got)), events, .. }) => {
             return Ok(Reading { got, holdings: Some(holdings(&events)) });
         }
@@ -35,7 +35,7 @@ pub(super) async fn traced(
         Ok(_) => "the trace belongs to another request".to_owned(),
         Err(error) => error.to_string(),
     };
-    let got = client.get(bucket, key, options).await?;
+    let got = client.get_any(bucket, key, options).await?;
     output.note(&format!("cannot determine which replicas have each sibling: {why}"));
     Ok(Reading { got, holdings: None })
 }

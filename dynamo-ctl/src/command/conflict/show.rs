@@ -1,6 +1,7 @@
 //! `conflict show`: the siblings of a key side by side, and their causal history.
 
 use comfy_table::Table;
+use dynamo_client::types::DataType;
 use shared::key::Value;
 use shared::wire::client::{ClockEntry, Got, Sibling};
 use shared::wire::conflict::Cause;
@@ -109,6 +110,25 @@ impl ConflictShow {
         reading: &Reading,
         whereabouts: KeyLocation,
     ) -> std::io::Result<()> {
+        if let Some(data_type) = DataType::of(&reading.got) {
+            // Its one sibling is synthetic: no write made it, and no replica holds it.
+            let head = SiblingsHead {
+                holdings: None,
+                silent: None,
+                replaced: Vec::new(),
+                ..head(map, reading, whereabouts)
+            };
+            let lines = vec![
+                format!("{}/{}: a {data_type}; no conflict", self.place.bucket, preview(key.as_bytes(), 60)),
+                "it merges by itself; `dynamo-ctl inspect` shows what each replica holds".to_owned(),
+            ];
+            return output.document(&Document {
+                kind: "conflict",
+                head,
+                lines,
+                items: Vec::<SiblingForm>::new(),
+            });
+        }
         let pen = Glyphs::of_process();
         let mut forms = reading.forms(map);
         let got = &reading.got;

@@ -169,7 +169,7 @@ impl Delete {
         // Under last-writer-wins a tombstone must rank just above what was read, or it would defeat a concurrent write.
         let origin = Origin::new(if policy == ConflictPolicy::Lww { 0 } else { now_ms() }, policy);
         for (key, got) in
-            keys.iter().zip(client.get_batch(&named, &GetOptions { r: None, strict, timeout }).await)
+            keys.iter().zip(client.get_any_batch(&named, &GetOptions { r: None, strict, timeout }).await)
         {
             let values = || got.iter().flat_map(|got| &got.siblings).flat_map(|sibling| &sibling.value);
             bytes += values().map(|value| value.len() as u64).sum::<u64>();

@@ -59,7 +59,7 @@ pub(super) async fn listed(
     // A key may end with a carriage return or look like JSON. A wrong guess would then delete another key.
     let literal = parser.split(&input, b'\n').flatten().filter(|line| keys.binary_search(line).is_err());
     let probes: Vec<_> = literal.take(PROBES_MAX).map(|line| (place.bucket.clone(), line)).collect();
-    for ((_, line), got) in probes.iter().zip(client.get_batch(&probes, &GetOptions::default()).await) {
+    for ((_, line), got) in probes.iter().zip(client.get_any_batch(&probes, &GetOptions::default()).await) {
         if got?.siblings.iter().any(|sibling| sibling.value.is_some()) {
             let (format, line) = (format!("{chosen:?}").to_lowercase(), preview(line.as_bytes(), 80));
             return Err(invalid(format!(

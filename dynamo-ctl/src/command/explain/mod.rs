@@ -6,6 +6,7 @@ mod findings;
 mod nodes;
 mod pipes;
 mod tool;
+mod types;
 
 use crate::command::explain::entry::{Entry, Explained};
 use crate::prelude::*;
@@ -50,7 +51,7 @@ impl Verb for Explain {
 /// Every code there is: those of the exit first, then what nodes answer, then what the tool
 /// finds itself, then what `doctor` finds.
 pub(crate) fn all() -> impl Iterator<Item = Entry> {
-    let fixed = [exits::ENTRIES, nodes::ENTRIES, tool::ENTRIES, pipes::ENTRIES];
+    let fixed = [exits::ENTRIES, nodes::ENTRIES, tool::ENTRIES, types::ENTRIES, pipes::ENTRIES];
     fixed.into_iter().flatten().copied().chain(findings::entries())
 }
 

@@ -29,7 +29,7 @@ pub(super) const ENTRIES: &[Entry] = &[
     ),
     entry(
         "keeps-one",
-        "The bucket is last-writer-wins, but the import would create siblings.",
+        "The import would create siblings, but the bucket is last-writer-wins or the key is a counter, set or map.",
         "The key is unchanged.",
         "Import into another bucket with --bucket, or replace a single value with --update.",
     ),

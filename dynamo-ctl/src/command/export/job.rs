@@ -108,7 +108,7 @@ impl Reader {
     async fn keys(&self, keys: &[(Name, Key)], sink: &mpsc::Sender<Events>) -> Result<(), Closed> {
         for keys in keys.chunks(self.page_keys.into()) {
             self.wait(keys.len()).await;
-            let read = keys.iter().cloned().zip(self.client.get_batch(keys, &self.options).await);
+            let read = keys.iter().cloned().zip(self.client.get_any_batch(keys, &self.options).await);
             let events = read.map(|((bucket, key), got)| self.event(bucket, None, key, got)).collect();
             sink.send(events).await?;
         }

@@ -41,6 +41,9 @@ const TICK: Duration = Duration::from_millis(100);
 /// written. Bytes are {"utf8": ...} or {"base64": ...}. The first line is a header. The last line lists
 /// anything that could not be read; in that case the exit status is 3.
 ///
+/// A counter is exported as its number. A set has `members` and a map has `fields` instead of a value; `import`
+/// of release 0.2 fails those lines.
+///
 /// --resume keeps a checkpoint, from which the same command continues. Once the export is complete, the
 /// command starts a new one. A --to FILE is truncated to the checkpoint, so it gets every key once. After a
 /// crash, standard output may repeat the keys of the last second; `import` recognises them.

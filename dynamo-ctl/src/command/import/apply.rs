@@ -1,18 +1,24 @@
 //! Imports a batch of lines: reads their keys, and writes the versions that they lack.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 
+use dynamo_client::conditional::Version;
+use dynamo_client::types::{DataType, OperationError};
 use dynamo_client::{BatchWrite, Client, GetOptions, Origin, PutOptions};
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
+use shared::id::BucketId;
 use shared::map::ConflictPolicy;
 use shared::wire::client::Got;
 
 use super::policy::{Absent, Decision, Fate, Policy};
+use super::replace::{collection_of, replace};
 use super::writes::{Purpose, Target, Write};
 use crate::command::place::unknown_bucket;
 use crate::command::put::time_to_live;
+use crate::command::types::errors::of_operation;
 use crate::dump::sibling::Wanted;
 use crate::form::clock::CONSENSUS_ACTOR;
 use crate::prelude::*;
@@ -41,6 +47,8 @@ pub(crate) struct ImportOptions {
     pub(crate) get: GetOptions,
     pub(crate) put: PutOptions,
     pub(crate) dry_run: bool,
+    /// The linearizable buckets, if known. Only a dry run needs them, to tell where a collection would be refused.
+    pub(crate) linearizable: Option<BTreeSet<BucketId>>,
     /// Whether nothing more is to be begun: a line may have thousands of siblings.
     pub(crate) is_interrupted: Arc<AtomicBool>,
 }
@@ -181,19 +189,29 @@ pub(crate) async fn apply(client: Client, lines: Vec<Work>, how: ImportOptions) 
         match map.bucket_named(&work.bucket) {
             _ if result.result == Fate::Expired => results.push(result),
             None => results.push(result.failed(unknown_bucket(&map, &work.bucket))),
-            Some((_, bucket)) => {
-                begun.push((result, bucket.conflict_policy));
+            Some((id, bucket)) => {
+                let keeps_siblings = bucket.conflict_policy != ConflictPolicy::Lww
+                    && how.linearizable.as_ref().is_some_and(|buckets| !buckets.contains(&id));
+                begun.push((result, bucket.conflict_policy, keeps_siblings));
                 valid.push(work);
             }
         }
     }
     let keys: Vec<_> = valid.iter().map(|work| (work.bucket.clone(), work.key.clone())).collect();
-    let (read, mut planned) = (client.get_batch(&keys, &how.get).await, Vec::new());
-    for ((work, (result, policy)), got) in valid.iter().zip(begun).zip(read) {
-        match got.map(|got| (plan(work, &got, policy, now, &how), got)) {
+    let (read, mut planned) = (client.get_any_batch(&keys, &how.get).await, Vec::new());
+    let (client, how, mut replacements) = (&client, &how, Vec::new());
+    for ((work, (result, policy, keeps_siblings)), got) in valid.iter().zip(begun).zip(read) {
+        match got.map(|got| (plan(work, &got, policy, now, how), got)) {
             Err(error) => results.push(result.failed(error.into())),
             Ok((Plan::Fail(problem), _)) => results.push(result.failed(problem)),
             Ok((Plan::Leave(fate, code), _)) => results.push(LineResult { result: fate, code, ..result }),
+            Ok((Plan::Write(..), _)) if keeps_siblings && collection_of(work).is_some() => {
+                results.push(result.failed(of_operation(
+                    &work.bucket,
+                    &work.key,
+                    OperationError::BucketKeepsSiblings,
+                )));
+            }
             Ok((Plan::Write(target, which), _)) if how.dry_run => {
                 results.push(LineResult {
                     result: target.fate,
@@ -202,6 +220,19 @@ pub(crate) async fn apply(client: Client, lines: Vec<Work>, how: ImportOptions) 
                 });
             }
             Ok((Plan::Write(target, which), got)) => {
+                if let Some(collection) = collection_of(work) {
+                    replacements.push(async move {
+                        match replace(client, work, collection, Version::of(&got), target.fate, how).await {
+                            Ok(fate) => LineResult {
+                                result: fate,
+                                siblings_written: (fate != Fate::Kept).into(),
+                                ..result
+                            },
+                            Err(problem) => result.failed(problem),
+                        }
+                    });
+                    continue;
+                }
                 let writes = target.writes(&work.siblings, &which).into_iter();
                 planned.push(Planned {
                     work,
@@ -213,7 +244,8 @@ pub(crate) async fn apply(client: Client, lines: Vec<Work>, how: ImportOptions) 
             }
         }
     }
-    write(&client, planned, &how, &mut results).await;
+    let ((), replaced) = join(write(client, planned, how, &mut results), join_all(replacements)).await;
+    results.extend(replaced);
     results.sort_by_key(|result| result.line);
     results
 }
@@ -223,7 +255,7 @@ fn drop_expired(work: &mut Work, now: u64) -> LineResult {
     let before = work.siblings.len();
     work.siblings.retain(|wanted| !wanted.has_expired(now));
     let siblings_expired = (before - work.siblings.len()) as u64;
-    let is_expired = siblings_expired > 0 && work.siblings.iter().all(|wanted| wanted.value.is_none());
+    let is_expired = siblings_expired > 0 && work.siblings.iter().all(Wanted::is_deletion);
     LineResult {
         bucket: Some(work.bucket.clone()),
         key: Some(work.key.as_bytes().into()),
@@ -245,6 +277,7 @@ enum Plan {
 fn plan(work: &Work, got: &Got, policy: ConflictPolicy, read_ms: u64, how: &ImportOptions) -> Plan {
     let keeps_siblings = how.purpose == Purpose::Restore { keeps_siblings: true };
     let decided_as = if keeps_siblings { ConflictPolicy::Siblings } else { policy };
+    let is_typed = DataType::of(got).is_some() || collection_of(work).is_some();
     match how.policy.decide(&got.siblings, &work.siblings, decided_as) {
         Decision::Leave(fate) => Plan::Leave(fate, None),
         Decision::Write { fate: Fate::Written, .. } if how.absent.leaves(got) => {
@@ -253,7 +286,10 @@ fn plan(work: &Work, got: &Got, policy: ConflictPolicy, read_ms: u64, how: &Impo
         Decision::Write { fate: Fate::Completed, .. } if !how.completes(got, &work.siblings) => {
             Plan::Leave(Fate::Kept, None)
         }
-        Decision::Occupied => Plan::Fail(occupied()),
+        Decision::Occupied => Plan::Fail(occupied(is_typed)),
+        Decision::Write { in_place: false, .. } | Decision::KeepsOne if is_typed => {
+            Plan::Fail(merges_alone())
+        }
         Decision::KeepsOne => Plan::Fail(keeps_one(&work.bucket)),
         Decision::Write { which, in_place, fate } => {
             let (overwrites, has_history) = (how.policy == Policy::Update, !got.clock.is_empty());
@@ -338,7 +374,7 @@ fn request(line: &Planned<'_>, write: &Write<'_>, how: &ImportOptions) -> BatchW
 
 /// Fails if siblings were written under last-writer-wins, as nodes before 0.3 do: only one of them is left then.
 async fn check_siblings(client: &Client, work: &Work, how: &ImportOptions) -> Result<(), Problem> {
-    let found = client.get(&work.bucket, &work.key, &how.get).await?.siblings;
+    let found = client.get_any(&work.bucket, &work.key, &how.get).await?.siblings;
     let mut under_lww = found.iter().filter(|found| found.policy == ConflictPolicy::Lww);
     if found.len() < work.siblings.len()
         && under_lww.any(|found| work.siblings.iter().any(|wanted| wanted.is(found)))
@@ -349,10 +385,19 @@ async fn check_siblings(client: &Client, work: &Work, how: &ImportOptions) -> Re
     Ok(())
 }
 
-fn occupied() -> Problem {
+fn occupied(is_typed: bool) -> Problem {
     Problem::new(Exit::Conflict, "occupied", "the key already exists with a different value").try_this(
-        "use --if-absent to skip such keys, --update to overwrite them, or --siblings to keep both values",
+        if is_typed {
+            "use --if-absent to skip such keys, or --update to overwrite them"
+        } else {
+            "use --if-absent to skip such keys, --update to overwrite them, or --siblings to keep both values"
+        },
     )
+}
+
+fn merges_alone() -> Problem {
+    Problem::new(Exit::Conflict, "keeps-one", "a counter, set or map cannot have siblings")
+        .try_this("use --update to overwrite the key with a single value, or import into another --bucket")
 }
 
 fn keeps_one(bucket: &Name) -> Problem {

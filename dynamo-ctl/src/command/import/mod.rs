@@ -5,6 +5,7 @@ pub(super) mod batches;
 mod input;
 pub(super) mod policy;
 mod repeats;
+mod replace;
 mod resume;
 mod tally;
 pub(super) mod writes;
@@ -24,7 +25,7 @@ use self::policy::PolicyArgs;
 use self::repeats::Repeats;
 use self::resume::ImportCheckpoint;
 use self::tally::Tally;
-use crate::command::place::{WriteArgs, unknown_bucket};
+use crate::command::place::{WriteArgs, linearizable_buckets, unknown_bucket};
 use crate::dump::checkpoint;
 use crate::dump::flow::Meter;
 use crate::dump::line::{self, Header, Line, Record};
@@ -48,6 +49,10 @@ const TICK: Duration = Duration::from_millis(100);
 /// If a key has other values, its line fails and the key is unchanged, unless you give --if-absent, --update
 /// or --siblings. All siblings of a line are preserved, including tombstones. Values keep their expiry time,
 /// and expired values are skipped.
+///
+/// A set is `{"key": "cart:7", "members": ["milk"]}`, and a map `{"key": "user:7", "fields": {"name": "Ada"}}`.
+/// They need JSON, a last-writer-wins or linearizable bucket, and a majority of the key's replicas. They are
+/// compared and replaced as a whole, never merged. A counter is a value with a decimal number, in any format.
 ///
 /// A key that has no value gets the timestamps in the file. Under last-writer-wins, an application that
 /// writes the key at the same time wins, unless you give --update.
@@ -145,6 +150,7 @@ impl Verb for Import {
                 ..PutOptions::default()
             },
             dry_run: self.dry_run,
+            linearizable: if self.dry_run { linearizable_buckets(app, &client).await } else { None },
             is_interrupted: Arc::default(),
         };
         let mut running = Running {

@@ -184,6 +184,7 @@ mod tests {
     fn wanted(values: &[&'static str]) -> Vec<Wanted> {
         let wanted = |value: &&'static str| Wanted {
             value: (*value != "-").then(|| Value::from(*value)),
+            collection: None,
             expires_ms: None,
             written_ms: None,
         };
@@ -236,7 +237,7 @@ mod tests {
         let mut there = found(&["a"]);
         there[0].expires_ms = Some(1_000_000);
         let decide = |expires_ms| {
-            let wanted = [Wanted { value: Some("a".into()), expires_ms, written_ms: None }];
+            let wanted = [Wanted { value: Some("a".into()), collection: None, expires_ms, written_ms: None }];
             Policy::Refuse.decide(&there, &wanted, ConflictPolicy::Siblings)
         };
         assert_eq!(decide(None), Decision::Occupied);

@@ -91,7 +91,7 @@ mod tests {
     };
 
     fn version(value: Option<&'static str>, written_ms: Option<u64>) -> Wanted {
-        Wanted { value: value.map(Into::into), expires_ms: None, written_ms }
+        Wanted { value: value.map(Into::into), collection: None, expires_ms: None, written_ms }
     }
 
     #[test]

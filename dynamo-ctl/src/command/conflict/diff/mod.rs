@@ -65,9 +65,15 @@ impl Verb for ConflictDiff {
         let key = self.place.key(&self.key)?;
         let client = app.client().await?;
         let options = self.read.options(app);
-        let got = client.get(&self.place.bucket, &key, &options).await?;
+        let got = client.get_any(&self.place.bucket, &key, &options).await?;
         if got.siblings.is_empty() {
             return Err(not_found(&key, &self.place.bucket).into());
+        }
+        if let Some(data_type) = dynamo_client::types::DataType::of(&got) {
+            let error = format!("nothing to compare: the key is a {data_type}, and has no siblings");
+            return Err(Problem::new(Exit::NotFound, "no-such-sibling", error)
+                .try_this("`dynamo-ctl inspect` compares its replicas")
+                .into());
         }
         let (from, to) = self.numbers(&got, &mut app.output)?;
         let (one, other) = (bytes_of(chosen(&got, from)?), bytes_of(chosen(&got, to)?));

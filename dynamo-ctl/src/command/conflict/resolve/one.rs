@@ -43,7 +43,7 @@ pub(super) async fn resolve(
     target: &Target,
     how: &ResolveOptions,
 ) -> Result<Ended, Problem> {
-    let got = client.get(&target.bucket, &target.key, &how.get).await?;
+    let got = client.get_any(&target.bucket, &target.key, &how.get).await?;
     let siblings = got.siblings.len();
     if siblings < 2 {
         return Ok(Ended::NoConflict { siblings });

@@ -7,6 +7,7 @@ use shared::id::BucketId;
 use shared::key::Value;
 use shared::wire::cluster::NodeView;
 use shared::wire::repair::{Quarantined, QuarantinedValue};
+use shared::wire::types::Collection;
 
 use crate::command::put::later;
 use crate::command::repair::quarantine::selection::{Selection, Wanted};
@@ -40,6 +41,8 @@ pub(super) struct Held {
     pub(super) damaged: Vec<NodeView>,
     /// Every value, once.
     pub(super) values: Vec<HeldValue>,
+    /// Every set or map, once, with its expiry.
+    pub(super) collections: Vec<(Collection, Option<u64>)>,
 }
 
 /// A value that was set aside.
@@ -121,10 +124,15 @@ impl Quarantine {
                 nodes: Vec::new(),
                 damaged: Vec::new(),
                 values: Vec::new(),
+                collections: Vec::new(),
             });
             let who = if record.values.is_empty() { &mut held.damaged } else { &mut held.nodes };
             who.push(node.clone());
-            record.values.iter().for_each(|value| held.take(value));
+            match record.collection() {
+                Some(collection) if held.collections.contains(&collection) => {}
+                Some(collection) => held.collections.push(collection),
+                None => record.values.iter().for_each(|value| held.take(value)),
+            }
         }
         keys.into_values().collect()
     }

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_client::conditional::{ConditionalOptions, Expiry, Operation, Precondition};
+use dynamo_client::types::{Collection, Contents};
 use dynamo_client::{BucketId, Client, GetOptions, PutOptions};
 use shared::map::{Bucket, ConflictPolicy};
 use shared::wire::client::Got;
@@ -12,6 +14,7 @@ use crate::command::repair::quarantine::drop::drop_all;
 use crate::command::repair::quarantine::read::{Held, HeldValue, Quarantine};
 use crate::command::repair::quarantine::report::{Outcome, OutcomeRow, print};
 use crate::command::repair::quarantine::selection::Selection;
+use crate::command::types::errors::check;
 use crate::prelude::*;
 
 /// Keys that are put back before they are forgotten where they were set aside.
@@ -21,6 +24,8 @@ const KEYS_AT_ONCE: usize = 64;
 ///
 /// Every value is written without a context, so it replaces nothing: if the key has another value, the two
 /// become siblings. A record leaves the quarantine only after that. Values keep their remaining TTL.
+///
+/// A counter is restored as its number. A set or a map is restored whole, and only if the key is missing.
 ///
 /// A value is skipped if the key already has it, if it has expired, or if the key has a value in a
 /// last-writer-wins or linearizable bucket. Corrupt records cannot be restored. Exits 3 if some records could
@@ -115,12 +120,28 @@ impl Restore {
         };
         let is_over = |held: &&HeldValue| held.expires_ms.is_some_and(|expires_ms| expires_ms <= now_ms());
         let (expired, current): (Vec<&HeldValue>, Vec<&HeldValue>) = held.values.iter().partition(is_over);
-        line.values_expired = expired.len();
-        if current.is_empty() {
+        let is_alive = |(_, expires_ms): &&(_, Option<u64>)| expires_ms.is_none_or(|at| at > now_ms());
+        let collections: Vec<_> = held.collections.iter().filter(is_alive).collect();
+        line.values_expired = expired.len() + held.collections.len() - collections.len();
+        if current.is_empty() && collections.is_empty() {
             return Ok(());
         }
         let get = GetOptions { timeout: Some(self.timeout), ..GetOptions::default() };
-        let got = self.client.get(&bucket.name, &held.key, &get).await?;
+        let got = self.client.get_any(&bucket.name, &held.key, &get).await?;
+        match (collections.as_slice(), current.is_empty()) {
+            ([], _) => {}
+            ([only], true) => {
+                line.values_put +=
+                    usize::from(self.put_collection(&bucket.name, &held.key, &got, only).await?);
+                return Ok(());
+            }
+            _ => {
+                let error = "the quarantined copies of the set or map differ";
+                return Err(
+                    Problem::new(Exit::Conflict, "would-replace", error).try_this("choose one with --node")
+                );
+            }
+        }
         let is_linearizable = self.options.get(&held.bucket).is_some_and(|options| options.linearizable);
         for HeldValue { value, expires_ms } in Self::missing(bucket, is_linearizable, &got, current)? {
             if !self.dry_run {
@@ -138,6 +159,30 @@ impl Restore {
             line.values_put += 1;
         }
         Ok(())
+    }
+
+    /// Returns whether it was missing.
+    async fn put_collection(
+        &self,
+        bucket: &Name,
+        key: &Key,
+        got: &Got,
+        (collection, expires_ms): &(Collection, Option<u64>),
+    ) -> Result<bool, Problem> {
+        let occupied =
+            || Problem::new(Exit::Conflict, "would-replace", "restoring would overwrite the current value");
+        match Contents::of(&got.siblings) {
+            Contents::Absent if self.dry_run => return Ok(true),
+            Contents::Absent => {}
+            Contents::Collection(present, _) if present == *collection => return Ok(false),
+            _ => return Err(occupied()),
+        }
+        let replace = Operation::Replace(collection.clone(), expires_ms.map_or(Expiry::Never, Expiry::At));
+        let options = ConditionalOptions::default().with_timeout(self.timeout);
+        let updated =
+            self.client.apply(bucket, key, vec![Precondition::Absent], vec![replace], &options).await?;
+        check(bucket, key, &updated)?;
+        if updated.is_applied { Ok(true) } else { Err(occupied()) }
     }
 
     /// Those of the values that are not there. Where one would win over what is there, nothing is to be put.

@@ -1,0 +1,116 @@
+//! One line for each replica of an inspected key.
+
+use dynamo_client::types::{Contents, DataType, Replica, Stored};
+
+use crate::command::types::write::noun;
+use crate::form::clock::EntryForm;
+use crate::prelude::*;
+use crate::text::{aligned, preview};
+use crate::units::until;
+
+/// One node's response.
+#[derive(Debug, Serialize)]
+pub(super) struct ReplicaForm {
+    node: String,
+    owner: bool,
+    /// `current`, `behind` or `unreachable`.
+    state: &'static str,
+    error: Option<String>,
+    stored: Option<StoredForm>,
+}
+
+/// What a reader of one record would find.
+#[derive(Debug, Serialize)]
+pub(super) struct StoredForm {
+    /// Null: it has no value.
+    #[serde(rename = "type")]
+    data_type: Option<&'static str>,
+    /// Of a counter.
+    value: Option<String>,
+    /// Of a set or a map.
+    count: Option<usize>,
+    expires_ms: Option<u64>,
+    /// The write that last changed the TTL of a typed key.
+    ttl_set_by: Option<EntryForm>,
+    /// The size of the record, with its metadata.
+    bytes: u64,
+    clock: Vec<EntryForm>,
+    #[serde(skip)]
+    holds: String,
+}
+
+pub(super) fn has_record(stored: &Stored) -> bool {
+    !stored.clock.is_empty() || !stored.base.is_empty() || !stored.entries.is_empty()
+}
+
+impl ReplicaForm {
+    pub(super) fn new(replica: &Replica, map: &ClusterMap) -> Self {
+        Self {
+            node: map.name_of(replica.node),
+            owner: replica.is_owner,
+            state: match replica.stored {
+                Err(_) => "unreachable",
+                Ok(_) if replica.is_current => "current",
+                Ok(_) => "behind",
+            },
+            error: replica.stored.as_ref().err().cloned(),
+            stored: replica.stored.as_ref().ok().map(|stored| StoredForm::new(stored, map)),
+        }
+    }
+}
+
+impl StoredForm {
+    pub(super) fn new(stored: &Stored, map: &ClusterMap) -> Self {
+        let (mut value, mut entries) = (None, None);
+        let holds = match &stored.contents {
+            Contents::Collection(collection, _) => {
+                entries = Some(collection.len());
+                let data_type = collection.data_type();
+                format!("{data_type}, {}", count(collection.len() as u64, noun(data_type)))
+            }
+            Contents::Value(sum, _) if stored.data_type == Some(DataType::Counter) => {
+                format!("counter, {}", value.insert(preview(sum.as_bytes(), 48)))
+            }
+            Contents::Value(text, _) => format!("string, {}", bytes_for_people(text.len() as u64)),
+            Contents::Siblings(siblings) => count(*siblings as u64, "sibling"),
+            _ if has_record(stored) => "deleted or expired".to_owned(),
+            _ => "nothing".to_owned(),
+        };
+        Self {
+            data_type: stored.data_type.map(DataType::name),
+            value,
+            count: entries,
+            expires_ms: until(stored.contents.expires_ms()),
+            ttl_set_by: stored.ttl.as_ref().map(|change| EntryForm::of(&change.dot, map)),
+            bytes: stored.bytes,
+            clock: stored.clock.iter().map(|entry| EntryForm::of(entry, map)).collect(),
+            holds,
+        }
+    }
+
+    pub(super) fn summary(&self) -> &str {
+        &self.holds
+    }
+
+    /// When it expires, and who said so.
+    pub(super) fn expiry(&self) -> Option<String> {
+        let by = self.ttl_set_by.as_ref().and_then(|dot| dot.node.as_ref());
+        let by = by.map_or_else(String::new, |node| format!(", set by {node}"));
+        Some(format!("expires at {}{by}", moment(self.expires_ms?)))
+    }
+}
+
+pub(super) fn table(replicas: &[ReplicaForm]) -> Vec<String> {
+    let row = |replica: &ReplicaForm| {
+        let role = if replica.owner { "owner" } else { "fallback" };
+        let mut row = vec![replica.node.clone(), role.to_owned(), replica.state.to_owned()];
+        if let Some(stored) = &replica.stored {
+            let left = |expires_ms: u64| duration_for_people(expires_ms.saturating_sub(now_ms()));
+            let ttl = stored.expires_ms.map_or_else(|| "-".to_owned(), left);
+            row.extend([stored.holds.clone(), bytes_for_people(stored.bytes), ttl]);
+        }
+        row
+    };
+    let heading = ["REPLICA", "ROLE", "STATE", "HOLDS", "SIZE", "TTL"].map(str::to_owned).to_vec();
+    aligned(&std::iter::once(heading).chain(replicas.iter().map(row)).collect::<Vec<_>>())
+}

@@ -1,0 +1,56 @@
+//! The warning about a counter that has grown with the restarts of nodes.
+
+use dynamo_client::shell::quoted;
+use dynamo_client::types::{COUNTER_TOTALS_WARNING, DataType};
+use shared::wire::client::Got;
+
+use crate::prelude::*;
+use crate::text::KeyEncoding;
+
+/// A read does not return the totals, but each of them has an entry in the clock.
+pub(crate) fn warn_of_read(output: &mut Output, bucket: &Name, key: &Key, got: &Got) {
+    if DataType::of(got) == Some(DataType::Counter) {
+        warn(output, bucket, key, got.clock.len());
+    }
+}
+
+pub(crate) fn warn(output: &mut Output, bucket: &Name, key: &Key, totals: usize) {
+    if totals < COUNTER_TOTALS_WARNING {
+        return;
+    }
+    let text = std::str::from_utf8(key.as_bytes()).ok();
+    let argument =
+        text.filter(|text| !text.contains(char::is_control) && !text.starts_with('-')).map_or_else(
+            || {
+                format!(
+                    "--key-encoding hex {}",
+                    String::from_utf8_lossy(&KeyEncoding::Hex.encode(key.as_bytes()))
+                )
+            },
+            quoted,
+        );
+    output.note(&format!(
+        "the counter has up to {totals} per-node totals, and every update copies them all; fold them with \
+         `dynamo-ctl counter compact -b {bucket} {argument}`"
+    ));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::output::tests::captured;
+
+    #[test]
+    fn a_counter_with_many_totals_gets_the_command_that_compacts_it() {
+        let warning = |key: &'static str, totals| {
+            let (mut output, _, err) = captured(None, false);
+            warn(&mut output, &"shop".parse().unwrap(), &Key::new(key).unwrap(), totals);
+            err.text()
+        };
+        assert_eq!(warning("views", COUNTER_TOTALS_WARNING - 1), "");
+        for (key, argument) in [("page views", "'page views'"), ("a\n", "--key-encoding hex 610a")] {
+            let said = warning(key, COUNTER_TOTALS_WARNING);
+            assert!(said.ends_with(&format!("`dynamo-ctl counter compact -b shop {argument}`\n")), "{said}");
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! Typed keys through `backup` and `restore`.
+
+use std::fs;
+
+use serde_json::Value;
+
+use super::Shop;
+
+/// The counts of a restore of one bucket: restored, unchanged, deleted since and changed since.
+#[track_caller]
+fn restore(shop: &Shop, options: &str) -> [u64; 4] {
+    let report = shop.json(&format!("restore {options}"));
+    ["restored", "unchanged", "deleted_since", "changed_since"]
+        .map(|count| report["items"][0][count].as_u64().unwrap())
+}
+
+/// Takes a backup, and returns the format of its manifest.
+fn back_up(shop: &Shop) -> Value {
+    let id = shop.ok("backup create backups -o name");
+    let manifest =
+        fs::read_to_string(shop.lab.path().join(format!("backups/backups/{}.json", id.trim()))).unwrap();
+    serde_json::from_str::<Value>(manifest.lines().next().unwrap()).unwrap()["format"].clone()
+}
+
+#[test]
+fn later_changes_are_kept_unless_told_otherwise_and_a_second_restore_changes_nothing() {
+    let shop = Shop::open();
+    shop.fill("shop");
+    shop.fill("exact");
+    back_up(&shop);
+    for bucket in ["shop", "exact"] {
+        let (from, expires_ms) = (format!("backups -b {bucket}"), shop.expires_ms(bucket, "cart"));
+        assert_eq!(restore(&shop, &from), [0, 4, 0, 0]);
+        shop.ok(&format!("counter add -b {bucket} visits 100"));
+        shop.ok(&format!("set add -b {bucket} cart tea --ttl none"));
+        shop.ok(&format!("map remove -b {bucket} user name city"));
+        shop.ok(&format!("delete -b {bucket} binary"));
+        assert_eq!(restore(&shop, &from), [0, 0, 2, 2]);
+        assert_eq!(restore(&shop, &format!("{from} --deleted")), [2, 0, 0, 2]);
+        assert_eq!(shop.ok(&format!("counter get -b {bucket} visits")), "107\n");
+        assert_eq!(restore(&shop, &format!("{from} --overwrite --yes")), [2, 2, 0, 0]);
+        shop.assert_filled(bucket);
+        assert_eq!(shop.expires_ms(bucket, "cart"), expires_ms);
+        let versions = shop.versions(bucket);
+        assert_eq!(restore(&shop, &format!("{from} --deleted --overwrite --yes")), [0, 4, 0, 0]);
+        assert_eq!(shop.versions(bucket), versions);
+        assert_eq!(shop.ok(&format!("counter add -b {bucket} visits")), "8\n");
+    }
+    shop.fails("restore backups -b shop --into default", 3, "`cart`: bucket default keeps siblings");
+}
+
+#[test]
+fn incremental_backups_restore_into_a_new_cluster() {
+    let shop = Shop::open();
+    shop.ok("counter add visits 3");
+    assert_eq!(back_up(&shop), 1, "older releases can restore counters");
+    shop.ok("set add cart milk tea");
+    shop.ok("set add gone x");
+    assert_eq!(back_up(&shop), 2);
+    assert_eq!(back_up(&shop), 2, "also where no collection was read again");
+    shop.ok("counter add visits -3");
+    shop.ok("set remove cart tea");
+    shop.ok("set remove gone x");
+    shop.fill("shop");
+    shop.fill("exact");
+    back_up(&shop);
+    shop.ok("backup prune backups --keep-last 1 --yes");
+    shop.ok("backup verify backups");
+    let saved = shop.ok("backup cat backups -b shop --key cart");
+    assert!(
+        saved.contains(r#"{"type":"set","members":[{"utf8":"eggs"},{"utf8":"milk"}],"expires_ms":"#),
+        "{saved}"
+    );
+
+    let lab = dynamo_testkit::Lab::new();
+    let new = Shop { cluster: lab.dev(&["--nodes", "3", "--partitions", "16"]), lab };
+    let line = format!("restore {}", shop.lab.path().join("backups").display());
+    new.ok(&line);
+    let versions = [new.versions("shop"), new.versions("exact")];
+    new.ok(&line);
+    assert_eq!([new.versions("shop"), new.versions("exact")], versions);
+    new.assert_filled("shop");
+    new.assert_filled("exact");
+    new.fails("get gone", 4, "not found");
+}
