@@ -28,7 +28,8 @@ const CAUGHT_BY: &[(Mutant, u64)] = &[
     (Mutant::HidesHigherStamp, 12),
     (Mutant::RestampsDuplicates, 17),
     (Mutant::ScanOmitsTombstones, 19),
-    (Mutant::PartitionActor, 41),
+    (Mutant::PartitionActor, 43),
+    (Mutant::SingleClockExpiry, 39),
 ];
 
 /// So many seeds run without the flaw, beside the one that caught it.
