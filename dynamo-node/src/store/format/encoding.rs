@@ -10,9 +10,9 @@ use dynamo_core::durable::Kept;
 use dynamo_core::record::{Encoded, Garbage, Record, RecordHash};
 use dynamo_core::store::{Damaged, HintBody, QuarantineEntry, ReapEpoch};
 use dynamo_core::version::Actor;
-use shared::wire::Protocol;
 use shared::wire::conflict::ConflictNote;
-use shared::wire::protocol::{decode_from, decode_plain, encode_oldest, encode_plain};
+use shared::wire::protocol::{decode_first, decode_from, decode_plain, encode_oldest, encode_plain};
+use shared::wire::{NotAMessage, Protocol};
 
 use super::sizes::{RANGES_PER_ROW, RangeSize};
 
@@ -89,14 +89,25 @@ pub(crate) fn decode_garbage(bytes: &[u8]) -> Result<Garbage, Damaged> {
     decode_plain("garbage index entry", bytes).map_err(|error| Damaged(error.to_string()))
 }
 
+/// The entry as the first release stores it, followed by the record's typed part if it has one.
 pub(crate) fn encode_quarantined(entry: &QuarantineEntry) -> Vec<u8> {
-    encode_hashed(&encode_plain(entry))
+    let mut plain = entry.clone();
+    let record = plain.record.as_mut().filter(|record| record.typed.is_some());
+    match record.and_then(|record| Arc::make_mut(record).typed.take()) {
+        None => encode_hashed(&encode_plain(&plain)),
+        Some(typed) => encode_hashed(&encode_plain(&(plain, typed))),
+    }
 }
 
 /// Verifies and decodes a quarantined record.
 pub(crate) fn decode_quarantined(bytes: &[u8]) -> Result<QuarantineEntry, Damaged> {
-    let entry = decode_plain("quarantined record", decode_hashed(bytes)?);
-    let entry: QuarantineEntry = entry.map_err(|error| Damaged(error.to_string()))?;
+    let damaged = |error: NotAMessage| Damaged(error.to_string());
+    let (mut entry, rest): (QuarantineEntry, _) =
+        decode_first(Protocol::FIRST, "quarantined record", decode_hashed(bytes)?).map_err(damaged)?;
+    if !rest.is_empty() {
+        let typed = decode_plain("quarantined record", rest).map_err(damaged)?;
+        Arc::make_mut(entry.record.get_or_insert_default()).typed = Some(typed);
+    }
     match entry.record.as_ref().and_then(|record| record.broken_invariant()) {
         None => Ok(entry),
         Some(broken) => Err(Damaged(broken.to_owned())),
@@ -224,7 +235,8 @@ mod tests {
 
     #[test]
     fn quarantined_records_round_trip_and_detect_corruption() {
-        for record in [None, Some(Arc::new(Record::default()))] {
+        let typed = Record { typed: Some(Arc::default()), ..Record::default() };
+        for record in [None, Some(Arc::new(Record::default())), Some(Arc::new(typed))] {
             let entry = QuarantineEntry { record, bytes: 7, at: dynamo_core::time::Timestamp(3) };
             let stored = encode_quarantined(&entry);
             assert_eq!(decode_quarantined(&stored), Ok(entry));

@@ -4,7 +4,7 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use dynamo_core::record::Sibling;
+use dynamo_core::record::{Entry, Sibling};
 use dynamo_core::row::Row;
 use dynamo_core::version::Dot;
 use foldhash::HashMap;
@@ -17,6 +17,11 @@ const OVERHEAD_BYTES: u64 = 512 + 11 * (size_of::<(Dot, Sibling)>() + size_of::<
 
 /// The estimated ratio of decoded to encoded size.
 const DECODED: u64 = 2;
+
+/// The estimated memory of a cached object. A typed entry takes several times its encoded size.
+fn weight(object: &CachedObject) -> u64 {
+    OVERHEAD_BYTES + DECODED * object.bytes + (object.record.entries().len() * size_of::<Entry>()) as u64
+}
 
 /// The cache of one shard.
 #[derive(Default)]
@@ -70,7 +75,7 @@ impl RowCache {
         // Update in place, or a hot key would keep rotating the generations.
         let (Generations { new, new_bytes, .. }, half) = (&mut *state, self.bytes_max / 2);
         if let Some((here, object)) = new.get_mut(row).zip(object) {
-            let bytes = *new_bytes + DECODED * object.bytes - DECODED * here.bytes;
+            let bytes = *new_bytes + weight(object) - weight(here);
             if bytes <= half {
                 (*here, *new_bytes) = (object.clone(), bytes);
                 return;
@@ -89,7 +94,7 @@ impl RowCache {
     }
 
     fn insert(&self, state: &mut Generations, row: Row, object: CachedObject) {
-        let bytes = OVERHEAD_BYTES + DECODED * object.bytes;
+        let bytes = weight(&object);
         if bytes > self.bytes_max / 2 {
             state.new.remove(&row);
             return;

@@ -2,19 +2,23 @@
 
 use std::sync::Arc;
 
-use dynamo_core::record::{Bounds, Content, Garbage, Record, Write};
+use dynamo_core::flaws::Flaws;
+use dynamo_core::record::{Bounds, Content, Garbage, Record, UpdateBatch, Write};
 use dynamo_core::row::Row;
 use dynamo_core::store::TokenRange;
 use dynamo_core::store::change::leaf_of;
 use dynamo_core::store::{HintBody, LaneOp, OpKind, Quarantine, Raise, Reaped, StoreOp, StoreView, Sweep};
 use dynamo_core::time::Timestamp;
+use dynamo_core::update::Environment;
 use dynamo_core::version::Actor;
 use dynamo_core::version::actor::Minter;
 use shared::id::{NodeId, RequestId};
+use shared::key::Value;
 use shared::level::Durability;
 use shared::map::ConflictPolicy;
 use shared::token::{PartitionId, Token};
 use shared::wire::conflict::Circumstances;
+use shared::wire::update::{Expiry, Operation, TtlCondition, Update};
 
 use super::model::{Model, partitions};
 use super::{arc_of, row};
@@ -69,6 +73,7 @@ impl Script {
                 let leaf = leaf_of(row.token());
                 StoreOp::MendLeaf { partition: partitions().of(row.token()), leaf }
             }
+            13..25 => StoreOp::Lane(self.update()),
             _ => StoreOp::Lane(self.op()),
         }
     }
@@ -150,6 +155,36 @@ impl Script {
         OpKind::Coordinate { write, fresh: Actor(self.draw()), as_owner, absent, bounds }
     }
 
+    /// A convergent update, on a key of any type.
+    fn update(&mut self) -> LaneOp {
+        let (row, name) = (self.row(), Value::from((self.draw() % 4).to_string()));
+        let (partition, arc) = arc_of(&row);
+        let mut operations = vec![match self.draw() % 4 {
+            0 => Operation::Increment(1),
+            1 => Operation::RemoveMembers(vec![name]),
+            2 => Operation::SetFields(vec![(name.clone(), name)]),
+            _ => Operation::AddMembers(vec![name]),
+        }];
+        operations
+            .extend(self.one_in(4).then_some(Operation::Expire(Expiry::After(200), TtlCondition::Always)));
+        let now_ms = self.draw() % 1_000;
+        let batch = Box::new(UpdateBatch {
+            updates: vec![Update::new(row.bucket(), row.key().clone(), operations)],
+            read: self.one_in(4).then(|| (self.foreign(&row), self.stamp(partition))),
+            request: RequestId(self.draw().into()),
+            environment: Environment {
+                now_ms,
+                default_ttl_ms: None,
+                value_bytes_max: 1_000,
+                allows_collections: true,
+            },
+            flaws: Flaws::default(),
+        });
+        let (as_owner, absent) = (!self.one_in(4), vec![self.owner()]);
+        let kind = OpKind::Update { batch, fresh: Actor(self.draw()), as_owner, absent };
+        LaneOp { row, partition, arc, durability: Durability::Buffered, kind }
+    }
+
     /// A write by somebody who saw what is held, or who did not.
     fn write(&mut self, row: &Row) -> Write {
         let seen = self.model.store.object(row).ok().flatten().filter(|_| self.one_in(2));
@@ -185,6 +220,7 @@ impl Script {
         let what = match object.garbage() {
             Some(Garbage::Dead { .. }) => Reaped::Record,
             Some(Garbage::Clock) => Reaped::Entries(object.spare_entries().collect()),
+            Some(Garbage::Expired { .. }) if object.active_typed().is_some() => Reaped::Expiry(()),
             Some(Garbage::Expired { from }) => Reaped::Siblings(object.expired(from)),
             None => Reaped::Entries(object.spare_entries().take(1).collect()),
         };

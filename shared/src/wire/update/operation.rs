@@ -51,8 +51,8 @@ pub enum Operation {
     SetRange(u64, Value),
     /// Returns the type. A counter is a string.
     Type,
-    /// Replaces whatever the key holds; an empty collection deletes. Returns true. It may be eight times as large as
-    /// additions allow, so that a collection which grew by merging can be restored.
+    /// Replaces whatever the key holds; an empty collection deletes. Returns true. Within the value limit, it may be eight
+    /// times as large as additions allow, so that a collection which grew by merging can be restored.
     Replace(Collection, Expiry),
     /// Adds members to a set. Returns how many were new.
     AddMembers(Vec<Value>),
