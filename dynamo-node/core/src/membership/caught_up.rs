@@ -136,6 +136,16 @@ impl CaughtUp {
         is_answered
     }
 
+    /// The same for rows that are two purge epochs behind.
+    pub(crate) fn quarantine(&mut self, partition: PartitionId) -> bool {
+        let had_votes = !self.voting.lacks_votes_in(partition);
+        let is_answered = self.lose(partition);
+        if had_votes && !is_answered {
+            self.voting.await_transfer(partition);
+        }
+        is_answered
+    }
+
     /// Whether anything is still to be compared.
     pub(crate) fn is_waiting(&self) -> bool {
         !self.waiting.is_empty()
@@ -169,7 +179,9 @@ impl CaughtUp {
             if is_unnamed(state, me, memory) || ((may_be_wiped || self.lost_data) && !is_filled(partition)) {
                 self.voting.lose(partition);
             }
-            if !is_filled(partition) {
+            if is_filled(partition) {
+                self.voting.transferred(partition);
+            } else {
                 self.waiting.insert(partition, Comparisons::new());
                 self.lost.extend(may_be_wiped.then_some(partition));
             }

@@ -19,6 +19,8 @@ pub(crate) struct Voting {
     checks: BTreeMap<NodeId, Option<u64>>,
     /// Partitions in which votes may be lost, with each owner's metadata version before the last repair from it.
     abstaining: BTreeMap<PartitionId, BTreeMap<NodeId, u64>>,
+    /// Those of them in which a completed transfer is enough.
+    awaiting_transfer: BTreeSet<PartitionId>,
     /// Those of them that may be done.
     changed: BTreeSet<PartitionId>,
     losses: u64,
@@ -43,8 +45,22 @@ impl Voting {
 
     pub(super) fn lose(&mut self, partition: PartitionId) {
         self.abstaining.insert(partition, BTreeMap::new());
+        self.awaiting_transfer.remove(&partition);
         self.changed.insert(partition);
         self.losses += 1;
+    }
+
+    /// What was lost are leftovers in a partition that this node is only receiving. Its transfer can complete only after
+    /// their quarantine, and brings the votes back as it does for a wiped joiner.
+    pub(super) fn await_transfer(&mut self, partition: PartitionId) {
+        self.awaiting_transfer.insert(partition);
+    }
+
+    /// A partition that this node has received is handed over to it.
+    pub(super) fn transferred(&mut self, partition: PartitionId) {
+        if self.awaiting_transfer.contains(&partition) {
+            self.resume(partition);
+        }
     }
 
     pub(super) fn reconsider(&mut self) {
@@ -102,6 +118,7 @@ impl Voting {
     /// Ends the abstention in a partition.
     pub(crate) fn resume(&mut self, partition: PartitionId) {
         self.abstaining.remove(&partition);
+        self.awaiting_transfer.remove(&partition);
     }
 
     /// Resumes voting where that is safe. `is_waiting`: the partition has not caught up (rule P7).

@@ -91,7 +91,7 @@ impl Node {
     /// has to outlive a restart before anything is touched.
     pub(super) fn behind(&mut self, now: Now, partition: PartitionId, heard: u64, effects: &mut Effects) {
         if self.reaper.behind(partition, heard) {
-            let lacks_data = self.members.caught_up.lose(partition);
+            let lacks_data = self.members.caught_up.quarantine(partition);
             self.anti_entropy.forget(partition);
             let mut cx = cx!(self, now, effects);
             self.durable_state.change(&mut cx, |kept| kept.lacks_data |= lacks_data, AfterSync::Quarantine);

@@ -192,3 +192,27 @@ fn a_counter_stays_exact_whenever_the_node_that_takes_it_over_is_wiped() {
         }
     }
 }
+
+/// It used to abstain until it had repaired from the absent owner, which also blocked cancelling the change.
+#[test]
+fn a_joiner_that_quarantines_leftovers_votes_after_its_transfer() {
+    let mut fixture = cluster(3, 3);
+    let [a, b, c] = owners(&fixture);
+    fixture.put(a, KEY, "old");
+    let leftovers = fixture.store(a).clone();
+    fixture.delete(a, KEY);
+    fixture.pass(30_000);
+    assert_eq!(increment(&mut fixture, b), Ok(1));
+    fixture.arrive(4);
+    *fixture.store_mut(4) = leftovers;
+    let name = |node: u64| format!("node-{node}").parse().unwrap();
+    fixture.is_lost = |body| matches!(body, Body::Compare(_));
+    fixture
+        .change(b, &[Change::Join { node: name(4), weight: 1, zone: None }, Change::Leave { node: name(a) }]);
+    fixture.stop(c);
+    fixture.is_lost = |_| false;
+    fixture.pass(40_000);
+    assert_eq!(fixture.store(4).quarantined.len(), 1);
+    assert!(fixture.owners(KEY).contains(&4));
+    assert_eq!(increment(&mut fixture, b), Ok(2));
+}
