@@ -2,7 +2,6 @@
 //! This module owns them and routes responses and timers to them.
 
 mod confirm;
-mod consensus;
 mod forward;
 mod get;
 mod inspect;
@@ -20,6 +19,7 @@ mod stopwatch;
 pub(crate) mod timing;
 mod trace;
 mod twinless;
+mod update;
 
 use std::collections::BTreeSet;
 
@@ -39,7 +39,6 @@ use crate::time::Instant;
 use crate::version::Stamp;
 use crate::view::View;
 
-use consensus::{Consensus, Waiter};
 use forward::Forward;
 use lean::Lean;
 use operation::{Operation, deadline_of, start};
@@ -47,6 +46,7 @@ use overload::Limiter;
 use reading::Reader;
 use trace::Log;
 use twinless::Twinless;
+use update::{Updates, Waiter};
 
 /// For whom an operation runs, and how.
 #[derive(Debug)]
@@ -165,7 +165,7 @@ pub(crate) struct Coordinator {
     puts: Limiter,
     twinless: Twinless,
     lean: Lean,
-    consensus: Consensus,
+    updates: Updates,
     /// How long gets and puts took to be answered, in microseconds, until the shard takes it.
     pub(crate) answered_us: Vec<u64>,
 }
@@ -173,7 +173,7 @@ pub(crate) struct Coordinator {
 impl Coordinator {
     /// Begins a request of a client, here or forwarded by another node.
     pub(crate) fn begin(&mut self, cx: &mut Context<'_>, view: View<'_>, caller: Caller, request: Request) {
-        if self.is_queue_too_long(&request.verb) && consensus::row_of(view, caller, &request.verb).is_none() {
+        if self.is_queue_too_long(&request.verb) && update::row_of(view, caller, &request.verb).is_none() {
             return refuse(cx, view, caller);
         }
         self.take_on(cx, view, caller, request, true);
@@ -200,7 +200,7 @@ impl Coordinator {
     ) {
         let version = view.state().version;
         request.sent_once.drain(..).for_each(|earlier| self.twinless.was_sent_once(earlier));
-        if let Some(row) = consensus::row_of(view, caller, &request.verb) {
+        if let Some(row) = update::row_of(view, caller, &request.verb) {
             return self.propose(cx, view, caller, (row, request), false);
         }
         if !self.has_room(cx, &request.verb) {
@@ -235,7 +235,7 @@ impl Coordinator {
 
     /// Has another owner coordinate a put, if one may answer.
     pub(crate) fn relay(&mut self, cx: &mut Context<'_>, view: View<'_>, caller: Caller, request: Request) {
-        if let Some(row) = consensus::row_of(view, caller, &request.verb) {
+        if let Some(row) = update::row_of(view, caller, &request.verb) {
             return self.propose(cx, view, caller, (row, request), true);
         }
         let is_admitted = self.has_room(cx, &request.verb) && !self.is_queue_too_long(&request.verb);
@@ -283,7 +283,7 @@ impl Coordinator {
         let Entry { operation, wake, is_limited, .. } = self.operations.remove(op.number())?;
         self.wakes.remove(&(wake, op.number()));
         self.release(cx, operation.unanswered(), is_limited);
-        self.consensus.forget(&operation);
+        self.updates.forget(&operation);
         Some(operation)
     }
 
@@ -310,7 +310,7 @@ impl Coordinator {
     /// A get has found a row damaged here, and may refill it from owners that puts under way have not reached yet. Those puts would
     /// count a copy that is gone, so they end with an unknown outcome.
     pub(crate) fn damaged(&mut self, cx: &mut Context<'_>, view: View<'_>, row: &crate::row::Row) {
-        if let Some(op) = self.consensus.turn_of(row) {
+        if let Some(op) = self.updates.turn_of(row) {
             self.happen(cx, view, op, Event::Corrupt);
         }
         for op in self.names(|_| true) {
@@ -338,7 +338,7 @@ impl Coordinator {
             }
             Body::Scanned((op, result)) => (op, Event::Scanned { from, result }),
             Body::Forwarded { op, response } => {
-                self.consensus.responded.insert(from, cx.now.monotonic);
+                self.updates.responded.insert(from, cx.now.monotonic);
                 (op, Event::Forwarded { from, response })
             }
             Body::Voted(reply) => (reply.op, Event::Voted { from, reply }),
@@ -457,7 +457,7 @@ impl Coordinator {
         let waited = entry.operation.waiting();
         let (renamed, step) = entry.operation.on(cx, view, op, event);
         entry.rounds.after(cx);
-        self.consensus.waiting = (self.consensus.waiting + entry.operation.waiting()).saturating_sub(waited);
+        self.updates.waiting = (self.updates.waiting + entry.operation.waiting()).saturating_sub(waited);
         if entry.operation.waiting() < waited {
             // The next batch is timed on its own.
             entry.rounds = timing::Rounds::default();
@@ -493,7 +493,7 @@ impl Coordinator {
         match (step, &mut entry.operation) {
             (Step::Wait(wake), operation) => {
                 if let Operation::Converge(round) = operation {
-                    self.consensus.continues(round.row(), entry.op);
+                    self.updates.continues(round.row(), entry.op);
                 }
                 entry.rounds.begin(cx);
                 self.wakes.insert((wake, entry.op.number()));

@@ -4,7 +4,6 @@ use shared::error::Failure;
 use shared::wire::rpc::{Request, Stamping, Verb};
 
 use super::confirm::Confirm;
-use super::consensus::{Converge, Delegate, Proposer};
 use super::forward::Forward;
 use super::get::Get;
 use super::inspect::Inspect;
@@ -13,6 +12,7 @@ use super::reading::Reader;
 use super::scan::Scan;
 use super::trace::Log;
 use super::twinless::Twinless;
+use super::update::{Converge, Delegate, Proposer};
 use super::{Charge, Event, Step, intake};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;

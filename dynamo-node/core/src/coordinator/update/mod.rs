@@ -54,7 +54,7 @@ const ALIVE_FOR_MS: u64 = 20;
 
 /// What the rounds of one shard share.
 #[derive(Debug, Default)]
-pub(super) struct Consensus {
+pub(super) struct Updates {
     /// The operation that has a key's turn, and queues its other requests.
     turns: BTreeMap<Row, OpId>,
     /// The requests in their queues.
@@ -64,7 +64,7 @@ pub(super) struct Consensus {
     pub(super) responded: BTreeMap<NodeId, Instant>,
 }
 
-impl Consensus {
+impl Updates {
     pub(super) fn turn_of(&self, row: &Row) -> Option<OpId> {
         self.turns.get(row).copied()
     }
@@ -151,10 +151,10 @@ impl Coordinator {
         (row, request): (Row, Request),
         is_relayed: bool,
     ) {
-        if matches!(caller, Caller::Node(_, op) if !self.consensus.duplicates.is_first(cx, op)) {
+        if matches!(caller, Caller::Node(_, op) if !self.updates.duplicates.is_first(cx, op)) {
             return;
         }
-        if self.operations.len().max(self.consensus.waiting) >= cx.config.shard_operations_max() {
+        if self.operations.len().max(self.updates.waiting) >= cx.config.shard_operations_max() {
             return refuse(cx, view, caller);
         }
         if matches!(caller, Caller::Client(_))
@@ -180,7 +180,7 @@ impl Coordinator {
     }
 
     fn enqueue(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row, waiter: Waiter) {
-        match self.consensus.turn_of(&row) {
+        match self.updates.turn_of(&row) {
             Some(op) => self.happen(cx, view, op, Event::Submitted(Box::new(waiter))),
             None => self.begin_turn(cx, view, row, [waiter].into()),
         }
@@ -190,8 +190,8 @@ impl Coordinator {
     fn begin_turn(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row, waiters: VecDeque<Waiter>) {
         let Some(&Waiter { is_convergent, settings, .. }) = waiters.front() else { return };
         let op = cx.ids.operation();
-        self.consensus.turns.insert(row.clone(), op);
-        self.consensus.waiting += waiters.len();
+        self.updates.turns.insert(row.clone(), op);
+        self.updates.waiting += waiters.len();
         let operation = if is_convergent {
             Operation::Converge(Box::new(Converge::new(row, settings, waiters)))
         } else {
@@ -205,7 +205,7 @@ impl Coordinator {
 
     /// An operation is done. If it had a key's turn, that passes to the requests that still wait.
     pub(super) fn end_turn(&mut self, cx: &mut Context<'_>, view: View<'_>, entry: Entry) {
-        self.consensus.forget(&entry.operation);
+        self.updates.forget(&entry.operation);
         let (row, (waiters, write)) = match entry.operation {
             Operation::Propose(proposer) => (proposer.row().clone(), (proposer.into_queue(), None)),
             Operation::Converge(round) => (round.row().clone(), round.into_rest()),
@@ -227,7 +227,7 @@ impl Coordinator {
     ) {
         let (op, deadline) = (cx.ids.operation(), deadline_of(cx, &request));
         let (step, operation) = if is_update(&request.verb) && !cx.config.flaws.resends_after_silence {
-            let responded = owners.first().and_then(|first| self.consensus.responded.get(first));
+            let responded = owners.first().and_then(|first| self.updates.responded.get(first));
             let is_alive = responded.is_some_and(|&at| cx.now.monotonic.since_ms(at) < ALIVE_FOR_MS);
             let mut delegate = Box::new(Delegate::new(view, caller, row, request, owners, deadline));
             (delegate.ask_next(cx, view, op, is_alive), Operation::Delegate(delegate))
