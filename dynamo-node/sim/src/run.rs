@@ -444,8 +444,10 @@ impl Run {
                 self.violations.push(violation);
                 continue;
             }
+            // These clients predate protocol 3. After the clocks stepped back, only a context makes their write win (rule P5).
+            let is_lww = self.workload.history.places.get(place).is_some_and(|place| !place.keeps_siblings);
             let deed = Deed::Write {
-                context: None,
+                context: self.workload.newest_context(0, place).filter(|_| is_lww),
                 deletes: false,
                 lives_ms: None,
                 durability: None,

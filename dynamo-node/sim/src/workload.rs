@@ -389,6 +389,11 @@ impl Workload {
         got.siblings.iter().map(seen).collect()
     }
 
+    /// The newest context that a client has of a place.
+    pub(crate) fn newest_context(&self, client: usize, place: usize) -> Option<Remembered> {
+        self.clients.get(client)?.memory.get(&place)?.front().cloned()
+    }
+
     fn remember(&mut self, client: usize, place: usize, remembered: Remembered) {
         let Some(client) = self.clients.get_mut(client) else { return };
         let memory = client.memory.entry(place).or_default();
