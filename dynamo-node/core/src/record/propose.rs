@@ -43,7 +43,7 @@ impl Record {
     fn rank_for(&self, new: &Sibling) -> Stamp {
         let is_value = |sibling: &Sibling| sibling.is_under_lww() && sibling.content != Content::Tombstone;
         let seen = self.lww_stamp().unwrap_or_default();
-        if is_value(new) && self.siblings.values().any(is_value) {
+        if is_value(new) && (self.siblings.values().any(is_value) || !self.entries().is_empty()) {
             seen.next_update()
         } else {
             new.stamp.max(seen).next_write(new.request)

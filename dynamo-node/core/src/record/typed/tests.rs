@@ -192,6 +192,17 @@ fn a_deleted_count_does_not_return_with_a_later_increment() {
 }
 
 #[test]
+fn rewriting_a_counter_does_not_undo_a_concurrent_delete() {
+    let (mut a, mut b) = pair();
+    a.run(1, Operation::Increment(100)).unwrap();
+    exchange(&mut a, &mut b);
+    b.put(2, None, None, true);
+    a.run(3, Operation::Append("".into())).unwrap();
+    exchange(&mut a, &mut b);
+    assert_eq!(a.read(4), "Absent");
+}
+
+#[test]
 fn increments_on_both_sides_after_an_expiry_all_count() {
     for has_base in [false, true] {
         let (mut a, mut b) = pair();
