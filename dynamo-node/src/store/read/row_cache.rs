@@ -4,7 +4,7 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use dynamo_core::record::{Entry, Sibling};
+use dynamo_core::record::Sibling;
 use dynamo_core::row::Row;
 use dynamo_core::version::Dot;
 use foldhash::HashMap;
@@ -20,7 +20,7 @@ const DECODED: u64 = 2;
 
 /// The estimated memory of a cached object. A typed entry takes several times its encoded size.
 fn weight(object: &CachedObject) -> u64 {
-    OVERHEAD_BYTES + DECODED * object.bytes + (object.record.entries().len() * size_of::<Entry>()) as u64
+    OVERHEAD_BYTES + DECODED * object.bytes + size_of_val(object.record.entries()) as u64
 }
 
 /// The cache of one shard.
