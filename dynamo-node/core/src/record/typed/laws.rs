@@ -59,7 +59,7 @@ fn states(history: &[(usize, u64, Step)]) -> Vec<Arc<Record>> {
         match step {
             Step::Update(operations) => _ = replica.run_all(now_ms, operations.clone()),
             Step::Put { value, ttl_ms, reads } => {
-                replica.put(now_ms, *value, ttl_ms.map(|ms| now_ms + ms), *reads)
+                replica.put(now_ms, *value, ttl_ms.map(|ms| now_ms + ms), *reads);
             }
             Step::Merge(index) => replica.merge(index.get::<Arc<Record>>(&states)),
             Step::Restart => replica.restart(),

@@ -306,7 +306,6 @@ fn growth_past_a_limit_is_refused_but_a_merge_is_not() {
 }
 
 #[test]
-#[expect(clippy::print_stdout, reason = "the manual quotes the sizes")]
 fn a_million_changes_leave_a_set_the_size_of_its_members() {
     let (mut replicas, now_ms) = ([1, 2, 3].map(|actor| Replica::new(u64::MAX - actor)), 1_800_000_000_000);
     let member = |n: u64| format!("{n:08}");
@@ -327,7 +326,6 @@ fn a_million_changes_leave_a_set_the_size_of_its_members() {
 }
 
 #[test]
-#[expect(clippy::print_stdout, reason = "the manual quotes the sizes")]
 fn a_counter_grows_by_restarts_and_stays_readable() {
     let (mut a, now_ms) = (Replica::new(u64::MAX), 1_800_000_000_000);
     for restart in 1..=4_000 {
