@@ -21,7 +21,8 @@ Signals:
   SIGHUP           reload the log level, limits, CA, certificates and keys";
 
 /// Examples first: they answer most questions.
-const TEMPLATE: &str = "{about-with-newline}\n{before-help}{usage-heading} {usage}\n\n{all-args}{after-help}";
+pub(crate) const TEMPLATE: &str =
+    "{about-with-newline}\n{before-help}{usage-heading} {usage}\n\n{all-args}{after-help}";
 
 /// A storage node of a Dynamo cluster.
 #[derive(Debug, Parser)]
@@ -65,7 +66,8 @@ pub enum Command {
     /// cluster.
     #[command(
         help_template = TEMPLATE,
-        before_help = "Examples:\n  dynamo-node dev\n  dynamo-node dev --name second --base-port 0\n  dynamo-node dev --clean --nodes 5\n  dynamo-node dev --join"
+        before_help = "Examples:\n  dynamo-node dev\n  dynamo-node dev --name second --base-port 0\n  dynamo-node dev --clean --nodes 5\n  dynamo-node dev --join\n  dynamo-node dev --clean --zones 3 --latency 40ms",
+        disable_help_subcommand = true
     )]
     Dev(DevArgs),
     /// Print the version.

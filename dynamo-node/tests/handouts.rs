@@ -39,10 +39,13 @@ const ENVIRONMENT: Section = Section::Terms(
     ],
 );
 
+const STATE_HOME: (&str, &str) =
+    ("XDG_STATE_HOME", "Base of the default cluster directory. Defaults to `~/.local/state`.");
+
 const DEV_ENVIRONMENT: Section = Section::Terms(
     "ENVIRONMENT",
     &[
-        ("XDG_STATE_HOME", "Base of the default cluster directory. Defaults to `~/.local/state`."),
+        STATE_HOME,
         ("XDG_CONFIG_HOME", "Base directory of the profiles file. Defaults to `~/.config`."),
         ("DYNAMO_CONFIG", "Path to the profiles file. Overrides `XDG_CONFIG_HOME`."),
     ],
@@ -142,6 +145,10 @@ const DEV: &[Section] = &[
             "dynamo-node dev --join\ndynamo-ctl node join node-4\ndynamo-ctl plan show\ndynamo-ctl plan commit",
         ),
         (
+            "Start three zones with a round trip of 80 ms, then cut one off from another terminal:",
+            "dynamo-node dev --clean --zones 3 --latency 40ms\ndynamo-node dev cut c\ndynamo-ctl status\ndynamo-node dev heal",
+        ),
+        (
             "Crash a node and restart it:",
             "kill -9 \"$(cat ~/.local/state/dynamo/dev/node-3/pid)\"\ndynamo-node run --config ~/.local/state/dynamo/dev/node-3/node.toml",
         ),
@@ -186,6 +193,7 @@ const DEV: &[Section] = &[
                 "The default cluster directory (DIR). With --name NAME, it is dynamo/dev-NAME.",
             ),
             ("DIR/dev.toml", "The cluster's initial settings. Without this file, --clean deletes nothing."),
+            CONTROL_SOCKET,
             ("DIR/certificates/", "The CA, and the admin, operator and client certificates."),
             (
                 "DIR/node-1/node.toml, pid, log, data/",
@@ -201,7 +209,36 @@ const DEV: &[Section] = &[
             ),
         ],
     ),
-    Section::SeeAlso(&["dynamo-node-run", "dynamo-ctl", "dynamo-top", "dynamo-first-cluster(7)"]),
+    Section::SeeAlso(&[
+        "dynamo-node-dev-cut",
+        "dynamo-node-dev-zones",
+        "dynamo-node-run",
+        "dynamo-ctl",
+        "dynamo-top",
+        "dynamo-first-cluster(7)",
+    ]),
+];
+
+const CONTROL_SOCKET: (&str, &str) =
+    ("DIR/control", "The socket through which the subcommands reach a running cluster with zones.");
+
+const DEV_ZONES: &[Section] = &[
+    Section::Examples(&[(
+        "Cut zone c off, look at the cluster from inside that zone, and reconnect it:",
+        "dynamo-node dev cut c\ndynamo-node dev clients c\ndynamo-ctl status\ndynamo-node dev heal\ndynamo-node dev zones",
+    )]),
+    Section::Terms(
+        "EXIT STATUS",
+        &[
+            SUCCESS,
+            ("1", "The cluster is not running."),
+            ("2", "Invalid command line, an unknown zone, or a cluster without zones."),
+            ("3", "The directory is unusable, or holds no cluster."),
+        ],
+    ),
+    Section::Terms("ENVIRONMENT", &[STATE_HOME]),
+    Section::Terms("FILES", &[CONTROL_SOCKET]),
+    Section::SeeAlso(&["dynamo-node-dev", "dynamo-ctl"]),
 ];
 
 const VERSION: &[Section] = &[
@@ -221,6 +258,7 @@ fn handouts() -> Handouts {
                 "dynamo-node-check" => CHECK,
                 "dynamo-node-dev" => DEV,
                 "dynamo-node-version" => VERSION,
+                _ if page.starts_with("dynamo-node-dev-") => DEV_ZONES,
                 _ => PROGRAM,
             };
             sections.to_vec()

@@ -8,17 +8,21 @@ use std::path::PathBuf;
 use shared::id::Name;
 use shared::token::Partitions;
 
+use super::zones::{ZONES_MAX, parse_latency};
+use crate::cli::TEMPLATE;
+
 /// What `--join` cannot be said with: each is about the cluster as a whole, which is there already.
-const OF_THE_CLUSTER: [&str; 5] = ["nodes", "replicas", "partitions", "base_port", "clean"];
+const OF_THE_CLUSTER: [&str; 7] =
+    ["nodes", "replicas", "partitions", "zones", "latency_ms", "base_port", "clean"];
 
 /// Arguments of `dynamo-node dev`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, clap::Args)]
 pub struct DevArgs {
-    /// Number of nodes [default: 3]
+    /// Number of nodes [default: 3, or the number of zones if higher]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=64))]
     pub nodes: Option<u8>,
 
-    /// Replication factor [default: 3, or the number of nodes if lower]
+    /// Initial replication factor [default: 3, or the number of nodes if lower]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=16))]
     pub replicas: Option<u8>,
 
@@ -26,8 +30,20 @@ pub struct DevArgs {
     #[arg(long, value_name = "Q", value_parser = partitions)]
     pub partitions: Option<Partitions>,
 
+    /// Number of zones, named a, b, c and so on; nodes take them in turn [default: no zones]
+    ///
+    /// All QUIC traffic then passes through a relay in this process, which can delay packets between zones and
+    /// cut a zone off. Tools and QUIC clients are in zone a. HTTP and Redis clients connect directly, so they
+    /// are in the zone of their node.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(2..=i64::from(ZONES_MAX)))]
+    pub zones: Option<u8>,
+
+    /// One-way delay between zones, up to 250ms; it can differ from one start to the next [default: as last time, or 0ms]
+    #[arg(long = "latency", value_name = "DURATION", value_parser = parse_latency)]
+    pub latency_ms: Option<u64>,
+
     /// Directory for certificates, data and logs [default: dynamo/dev in the XDG state directory]
-    #[arg(long, value_name = "DIR")]
+    #[arg(long, value_name = "DIR", global = true)]
     pub dir: Option<PathBuf>,
 
     /// First of the nodes' consecutive UDP ports, or 0 to pick free ports [default: 7700]
@@ -35,7 +51,7 @@ pub struct DevArgs {
     pub base_port: Option<u16>,
 
     /// Name for an additional cluster; its profile and default directory are called dev-NAME
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NAME", global = true)]
     pub name: Option<Name>,
 
     /// Start an extra node for the running cluster (node-4, or the next unused name)
@@ -53,13 +69,55 @@ pub struct DevArgs {
     #[arg(long, requires = "join")]
     pub new: bool,
 
-    /// With --join: failure zone of the new node [default: default]
+    /// With --join: failure zone of the new node [default: default, or with --zones the next in turn]
     #[arg(long, value_name = "ZONE", requires = "join")]
     pub zone: Option<Name>,
 
     /// Delete the existing cluster, including its data, and start a new one
     #[arg(long)]
     pub clean: bool,
+
+    /// Acts on a running cluster instead of starting one.
+    #[command(subcommand)]
+    pub command: Option<ZoneCommand>,
+}
+
+/// The subcommands for a running cluster that was created with `--zones`.
+#[derive(Debug, Clone, PartialEq, Eq, clap::Subcommand)]
+pub enum ZoneCommand {
+    /// Cut a zone of the running cluster off from the others.
+    ///
+    /// Drops every packet between this zone and the others, until `heal` or a restart of the cluster. The
+    /// zone's nodes keep running, and still reach each other and the clients in their zone.
+    #[command(help_template = TEMPLATE, before_help = "Examples:\n  dynamo-node dev cut c")]
+    Cut {
+        /// The zone to cut off
+        zone: Name,
+    },
+    /// Reconnect zones that were cut off.
+    #[command(help_template = TEMPLATE, before_help = "Examples:\n  dynamo-node dev heal\n  dynamo-node dev heal c")]
+    Heal {
+        /// The zone to reconnect [default: all]
+        zone: Option<Name>,
+    },
+    /// Choose the zone of tools and QUIC clients that start from now on.
+    ///
+    /// Running clients stay in their zone. After a restart of the cluster, clients are in the first zone again.
+    #[command(help_template = TEMPLATE, before_help = "Examples:\n  dynamo-node dev clients c")]
+    Clients {
+        /// The zone of new clients
+        zone: Name,
+    },
+    /// Show the zones of the running cluster, and the traffic between them.
+    ///
+    /// SENT and RECEIVED count the UDP payload that nodes and QUIC clients exchanged with other zones since the
+    /// cluster started.
+    #[command(help_template = TEMPLATE, before_help = "Examples:\n  dynamo-node dev zones\n  dynamo-node dev zones --json")]
+    Zones {
+        /// Print JSON
+        #[arg(long)]
+        json: bool,
+    },
 }
 
 fn partitions(text: &str) -> Result<Partitions, String> {
@@ -107,6 +165,10 @@ mod tests {
             (["--name", "a b"], "not a valid name"),
             (["--join", "--clean"], "cannot be used with"),
             (["--zone", "a"], "--join"),
+            (["--zones", "1"], "2..=26"),
+            (["--latency", "40"], "such as 40ms"),
+            (["--latency", "40s"], "to 250ms"),
+            (["--join", "--zones=3"], "cannot be used with"),
         ] {
             let refused = parsed(&arguments).unwrap_err();
             assert!(refused.contains(reason), "{arguments:?}: {refused}");

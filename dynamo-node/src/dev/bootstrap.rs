@@ -24,7 +24,7 @@ use crate::pid_file;
 const STEP_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// The timeout of one request. Requests to a starting node are retried.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -63,7 +63,8 @@ pub(super) async fn all_listen(nodes: &[NodeDir]) -> Result<(), DevError> {
 /// Dials again soon: every node is about to come up.
 fn fast_retry_settings() -> Settings {
     let mut settings = Settings::default();
-    settings.link.handshake_timeout = Duration::from_secs(1);
+    // Enough for a handshake at the highest latency between zones.
+    settings.link.handshake_timeout = Duration::from_secs(2);
     settings.link.back_off_max = Duration::from_millis(200);
     settings
 }

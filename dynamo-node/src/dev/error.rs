@@ -105,6 +105,12 @@ pub(super) enum DevError {
         /// The directory.
         directory: PathBuf,
     },
+    /// The command needs a cluster with zones.
+    #[error("the development cluster in {} was created without --zones", .directory.display())]
+    NoZones {
+        /// The directory.
+        directory: PathBuf,
+    },
     /// There is one, and it does not run.
     #[error("the development cluster in {} is not running", .directory.display())]
     NotRunning {
@@ -188,6 +194,10 @@ impl DevError {
             Self::NoCluster { .. } => {
                 "start one with `dynamo-node dev`, or select another with --name or --dir"
             }
+            Self::NoZones { .. } => {
+                "start another with `dynamo-node dev --zones 3 --name NAME --base-port 0`, or recreate this one with \
+                 --clean --zones 3 (deletes its data)"
+            }
             Self::NotRunning { .. } => "start it first, in another terminal, with `dynamo-node dev`",
             Self::RunsAlready { .. } => "stop it first, or omit the name to add another node",
             Self::HasLeft { .. } => "add another node with --join --new",
@@ -211,6 +221,7 @@ impl DevError {
             | Self::Contradiction { .. }
             | Self::ProfileTaken { .. }
             | Self::HasLeft { .. }
+            | Self::NoZones { .. }
             | Self::Profile(_) => Exit::Configuration,
             Self::Running { .. }
             | Self::NotOurs { .. }

@@ -17,8 +17,9 @@ use super::layout::{self, Layout, NodeDir};
 use super::manifest::{self, Manifest};
 use super::node_file::{self, NodeOptions};
 use super::report::{self, Added};
+use super::zones::control::{self, Request};
 use super::{StopSignals, bootstrap, certificates, own_program, profile};
-use crate::config::{Config, Seed};
+use crate::config::Seed;
 use crate::pid_file::{self, PidFile, Unclaimed};
 
 /// A node that is run beside the others.
@@ -76,8 +77,11 @@ impl Joining {
             Choice { layout: &layout, manifest: &manifest, statuses: &statuses }.make(args)?;
         certificates::make_missing_of(&layout, &node)?;
         let address = settle_file(&layout, &manifest, &node, args)?;
-        if !manifest::is_free(address) {
+        if let Some(address) = node.listen().filter(|listen| !manifest::is_free(*listen)) {
             return Err(DevError::NodePortTaken { address, node: node.name() });
+        }
+        if manifest.zones.is_some() {
+            control::ask(&layout, &Request::Attach(node.number)).await?;
         }
         let status = statuses.get(&name_of(&node)?);
         let is_counted = matches!(status, Some(Status::Joining | Status::Active | Status::Leaving));
@@ -205,7 +209,7 @@ fn take(node: &NodeDir) -> Result<Option<PidFile>, DevError> {
     }
 }
 
-/// Writes the node's file if it is missing, and says where the node listens.
+/// Writes the node's file if it is missing, and returns the address that others use.
 fn settle_file(
     layout: &Layout,
     manifest: &Manifest,
@@ -215,12 +219,13 @@ fn settle_file(
     if !node.config().exists() {
         let added = layout.nodes()?.into_iter().filter_map(|node| node.address());
         let known: BTreeSet<u16> = added.chain(manifest.addresses()).map(|address| address.port()).collect();
-        let listen = SocketAddr::from(([127, 0, 0, 1], manifest.another_port(&known)?));
+        let address = SocketAddr::from(([127, 0, 0, 1], manifest.another_port(&known)?));
         let seeds = manifest.addresses().into_iter().map(Seed::from).collect();
-        node_file::write_missing(layout, node, listen, NodeOptions { seeds, zone: args.zone.clone() })?;
+        let zone = args.zone.clone().or_else(|| manifest.zone_of(node.number));
+        let options = NodeOptions { seeds, zone, is_relayed: manifest.zones.is_some() };
+        node_file::write_missing(layout, node, address, options)?;
     }
-    let config = Config::read(&node.config())
-        .map_err(|error| DevError::InvalidFile { path: node.config(), reason: error.to_string() })?;
+    let config = node.read_config()?;
     match &args.zone {
         Some(zone) if *zone != config.zone => Err(DevError::Usage(format!(
             "{} was created in zone `{}`, which conflicts with --zone {zone}; see {}",
@@ -228,7 +233,7 @@ fn settle_file(
             config.zone,
             node.config().display()
         ))),
-        _ => Ok(config.listen),
+        _ => Ok(node.address().unwrap_or(config.listen)),
     }
 }
 
@@ -305,7 +310,7 @@ mod tests {
         assert_eq!(settle_file(&layout, &manifest, &node, &DevArgs::default()).unwrap(), address);
         let refused = settle_file(&layout, &manifest, &node, &in_zone("c")).unwrap_err().to_string();
         assert!(refused.contains("created in zone `b`"), "{refused}");
-        let config = Config::read(&node.config()).unwrap();
+        let config = node.read_config().unwrap();
         let seeds: Vec<_> = manifest.addresses().into_iter().map(Seed::from).collect();
         assert_eq!(config.seeds, seeds);
     }

@@ -3,6 +3,7 @@
 //! ```text
 //! DIR/dev.toml                           the manifest; --clean deletes nothing without it
 //! DIR/lock                               pid file of `dev`
+//! DIR/control                            with zones: the socket for `dev cut` and `dev heal`
 //! DIR/certificates/ca.pem ca.key         the CA
 //! DIR/certificates/admin.pem admin.key   likewise operator, client
 //! DIR/node-1/node.toml node.pem node.key pid log data/
@@ -25,6 +26,7 @@ use shared::id::Name;
 use super::args::DevArgs;
 use super::error::DevError;
 use crate::config::Config;
+use crate::daemon::advertised;
 
 /// The file that makes a directory one of ours.
 pub(super) const MARKER: &str = "dev.toml";
@@ -148,9 +150,20 @@ impl NodeDir {
         self.path.join("keeper")
     }
 
-    /// Where it listens, by its file; `None`: there is none, or none that can be understood.
+    pub(super) fn read_config(&self) -> Result<Config, DevError> {
+        Config::read(&self.config())
+            .map_err(|error| DevError::InvalidFile { path: self.config(), reason: error.to_string() })
+    }
+
+    /// The address that others use; `None` without a valid configuration file.
     pub(super) fn address(&self) -> Option<SocketAddr> {
-        Config::read(&self.config()).ok().map(|config| config.listen)
+        let config = self.read_config().ok()?;
+        advertised(config.advertise.as_ref(), config.listen).ok()
+    }
+
+    /// The address that the node binds. It differs from [`Self::address`] behind the relay.
+    pub(super) fn listen(&self) -> Option<SocketAddr> {
+        self.read_config().ok().map(|config| config.listen)
     }
 
     pub(super) fn certificate(&self) -> Pair {

@@ -15,6 +15,7 @@ use shared::token::Partitions;
 use super::args::DevArgs;
 use super::error::DevError;
 use super::layout::Layout;
+use super::zones::{self, LATENCY_MS_MAX, ZONES_MAX};
 
 const NODES: u8 = 3;
 const REPLICAS: u8 = 3;
@@ -30,21 +31,31 @@ const FREE_PORTS: std::ops::Range<u16> = 10_240..32_000;
 pub(super) struct Manifest {
     /// The cluster's name, and its profile's.
     pub(super) profile: Name,
-    /// N.
+    /// N when the cluster was created.
     pub(super) replicas: u8,
     /// Q.
     pub(super) partitions: u32,
     /// One for each node.
     pub(super) ports: Vec<u16>,
+    /// The number of initial zones. If set, the nodes are behind a relay.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) zones: Option<u8>,
+    /// The one-way delay between zones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) latency_ms: Option<u64>,
 }
 
 impl Manifest {
     /// Loads the manifest and checks the arguments against it, or builds an unsaved one from them.
     pub(super) fn load_or_new(layout: &Layout, args: &DevArgs) -> Result<Self, DevError> {
-        match Self::read(layout)? {
-            Some(manifest) => manifest.contradiction(layout, args).map_or(Ok(manifest), Err),
-            None => Self::from_args(layout, args),
+        let manifest = match Self::read(layout)? {
+            Some(manifest) => manifest.contradiction(layout, args).map_or(Ok(manifest), Err)?,
+            None => Self::from_args(layout, args)?,
+        };
+        if args.latency_ms.is_some() && manifest.zones.is_none() {
+            return Err(DevError::NoZones { directory: layout.directory.clone() });
         }
+        Ok(Self { latency_ms: args.latency_ms.or(manifest.latency_ms), ..manifest })
     }
 
     /// Loads the manifest, if there is one.
@@ -104,8 +115,27 @@ impl Manifest {
         free_ports(8)?.into_iter().find(|port| is_good(port)).ok_or(DevError::NoPorts)
     }
 
-    fn from_args(layout: &Layout, args: &DevArgs) -> Result<Self, DevError> {
-        let nodes = args.nodes.unwrap_or(NODES);
+    /// The zone that a node gets by default, if the cluster has zones.
+    pub(super) fn zone_of(&self, number: usize) -> Option<Name> {
+        self.zones.map(|zones| zones::zone_of(number, zones))
+    }
+
+    /// Builds an unsaved manifest for a new cluster.
+    pub(super) fn from_args(layout: &Layout, args: &DevArgs) -> Result<Self, DevError> {
+        let nodes = args.nodes.unwrap_or_else(|| NODES.max(args.zones.unwrap_or_default()));
+        match args.zones {
+            Some(zones) if zones > nodes => {
+                return Err(DevError::Usage(format!(
+                    "--zones {zones} exceeds the number of nodes ({nodes})"
+                )));
+            }
+            None if args.latency_ms.is_some() => {
+                return Err(DevError::Usage(
+                    "--latency is the delay between zones; add --zones 3".to_owned(),
+                ));
+            }
+            _ => {}
+        }
         let replicas = args.replicas.unwrap_or_else(|| nodes.min(REPLICAS));
         if replicas > nodes {
             return Err(DevError::Usage(format!(
@@ -121,6 +151,8 @@ impl Manifest {
             replicas,
             partitions: args.partitions.unwrap_or(Partitions::DEFAULT).count(),
             ports,
+            zones: args.zones,
+            latency_ms: args.latency_ms,
         })
     }
 
@@ -133,6 +165,12 @@ impl Manifest {
         if usize::from(self.replicas) > self.ports.len() {
             return Err(format!("replicas = {} exceeds the number of nodes", self.replicas));
         }
+        if self.zones.is_some_and(|zones| !(2..=ZONES_MAX).contains(&zones)) {
+            return Err(format!("zones must be between 2 and {ZONES_MAX}"));
+        }
+        if self.latency_ms.is_some_and(|latency_ms| latency_ms > LATENCY_MS_MAX) {
+            return Err(format!("latency_ms must be at most {LATENCY_MS_MAX}"));
+        }
         Quorum::majority(self.replicas).map_err(|wrong| wrong.to_string())?;
         Partitions::new(self.partitions).map_err(|wrong| wrong.to_string())?;
         Ok(())
@@ -143,6 +181,10 @@ impl Manifest {
             let asked = asked.filter(|asked| *asked != saved)?;
             Some(DevError::Contradiction { directory: layout.directory.clone(), flag, saved, asked })
         };
+        if args.zones.is_some() && self.zones.is_none() {
+            return Some(DevError::NoZones { directory: layout.directory.clone() });
+        }
+        let zones = self.zones.unwrap_or_default().to_string();
         let base_port = self.ports.first().map(u16::to_string).unwrap_or_default();
         // Any port will do, so those that are kept will.
         let asked_base_port = args.base_port.filter(|port| *port != 0);
@@ -154,6 +196,7 @@ impl Manifest {
                 let asked = args.partitions.map(|q| q.count().to_string());
                 differs("--partitions", self.partitions.to_string(), asked)
             })
+            .or_else(|| differs("--zones", zones, args.zones.map(|zones| zones.to_string())))
             .or_else(|| differs("--base-port", base_port, asked_base_port.map(|port| port.to_string())))
             .or_else(|| differs("--name", self.profile.to_string(), Some(layout.profile.to_string())))
     }
@@ -169,6 +212,15 @@ pub(super) fn claim(protocol: &str, port: u16) -> bool {
     let name = net::SocketAddr::from_abstract_name(format!("dynamo-dev-{protocol}-{port}"));
     let claimed = name.and_then(|name| net::UnixDatagram::bind_addr(&name)).map(std::mem::forget);
     !claimed.is_err_and(|error| error.kind() == std::io::ErrorKind::AddrInUse)
+}
+
+/// A free address for a node behind the relay to bind, well clear of the consecutive ports around `advertised`.
+pub(super) fn private_address(advertised: SocketAddr) -> Result<SocketAddr, DevError> {
+    loop {
+        if let Some(port) = free_ports(1)?.pop().filter(|port| port.abs_diff(advertised.port()) > 100) {
+            return Ok((Ipv4Addr::LOCALHOST, port).into());
+        }
+    }
 }
 
 fn consecutive_ports(base: u16, nodes: u8) -> Result<Vec<u16>, DevError> {
@@ -257,6 +309,26 @@ mod tests {
     }
 
     #[test]
+    fn zones_are_fixed_and_the_latency_is_kept_until_another_is_given() {
+        let folder = tempfile::tempdir().unwrap();
+        let layout = layout(folder.path());
+        let load =
+            |zones, latency_ms| Manifest::load_or_new(&layout, &DevArgs { zones, latency_ms, ..args() });
+        assert!(load(None, Some(40)).unwrap_err().to_string().contains("add --zones"));
+        let manifest = load(Some(5), Some(40)).unwrap();
+        assert_eq!(manifest.nodes(), 5);
+        manifest.write(&layout).unwrap();
+        assert_eq!(load(None, None).unwrap(), manifest);
+        assert_eq!(load(None, Some(10)).unwrap().latency_ms, Some(10));
+        assert!(load(Some(3), None).unwrap_err().to_string().contains("created with --zones 5"));
+
+        Manifest { zones: None, latency_ms: None, ..manifest }.write(&layout).unwrap();
+        for refused in [load(Some(3), None), load(None, Some(40))] {
+            assert!(matches!(refused, Err(DevError::NoZones { .. })));
+        }
+    }
+
+    #[test]
     fn an_edited_file_is_refused_and_not_believed() {
         let folder = tempfile::tempdir().unwrap();
         let layout = layout(folder.path());
@@ -278,8 +350,14 @@ mod tests {
     #[test]
     fn another_node_gets_a_port_that_no_node_has() {
         let ports = free_ports(2).unwrap();
-        let manifest =
-            Manifest { profile: "dev".parse().unwrap(), replicas: 1, partitions: 16, ports: ports.clone() };
+        let manifest = Manifest {
+            profile: "dev".parse().unwrap(),
+            replicas: 1,
+            partitions: 16,
+            ports: ports.clone(),
+            zones: None,
+            latency_ms: None,
+        };
         let known: BTreeSet<u16> = ports.iter().copied().collect();
         let another = manifest.another_port(&known).unwrap();
         assert!(!ports.contains(&another) && another >= 1024, "{another}");

@@ -11,6 +11,7 @@
 //! | `node_file` | each node's configuration |
 //! | `children` | the node processes |
 //! | `join` | extra nodes |
+//! | `zones` | latency and cuts between zones |
 //! | `bootstrap` | creates the cluster and waits until it is ready |
 //! | `profile` | the profile for the tools |
 //! | `report`, `error` | output and errors |
@@ -26,15 +27,17 @@ mod manifest;
 mod node_file;
 mod profile;
 mod report;
+mod zones;
 
 use std::env;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use dynamo_client::{Profile, Profiles};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-pub use args::DevArgs;
+pub use args::{DevArgs, ZoneCommand};
 use children::{Children, Ended};
 use error::DevError;
 use join::Joining;
@@ -42,16 +45,21 @@ use layout::{Layout, NodeDir};
 use manifest::Manifest;
 use node_file::NodeOptions;
 use report::Ready;
+use zones::Network;
 
 use crate::fatal::FatalError;
 use crate::pid_file::{self, ClaimError, PidFile, Unclaimed};
 
-/// Runs a cluster, or one more node of it, until it is told to stop.
+/// Runs a cluster, or one more node of it, until it is told to stop; or a subcommand for a running cluster.
 pub fn run(args: &DevArgs) -> Result<(), FatalError> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()
         .map_err(|source| DevError::System { verb: "start threads", source })?;
+    if let Some(command) = &args.command {
+        let done = runtime.block_on(zones::command::run(args, command));
+        return done.map_err(|error| error.into_fatal("cannot control the zones of the development cluster"));
+    }
     if args.join.is_some() {
         let added = runtime.block_on(Joining::run(args));
         return added.map_err(|error| error.into_fatal("cannot run the extra node"));
@@ -64,6 +72,8 @@ struct Dev {
     layout: Layout,
     manifest: Manifest,
     program: PathBuf,
+    /// The flags that select this cluster.
+    selection: String,
     /// The nodes that the cluster was made with, and those that were added and that nobody else runs.
     nodes: Vec<NodeDir>,
     /// Keeps others away from the directory.
@@ -75,8 +85,8 @@ impl Dev {
         // From here on a signal is an orderly end, not the default one that would leave nodes behind.
         let mut told = StopSignals::listen()?;
         let dev = Self::prepare(args)?;
-        let mut children = dev.start().await?;
-        let served = dev.serve(&mut children, &mut told).await;
+        let (network, mut children) = dev.start().await?;
+        let served = dev.serve(network.as_deref(), &mut children, &mut told).await;
         report::stopping();
         children.stop().await;
         served
@@ -88,37 +98,52 @@ impl Dev {
         let layout = Layout::of(args)?;
         profile::check(&layout)?;
         let lock = claim(&layout, args.clean)?;
-        if args.clean {
+        let manifest = if args.clean {
+            // Invalid arguments must not cost the old cluster its data.
+            let manifest = Manifest::from_args(&layout, args)?;
             layout.clean()?;
-        }
-        let manifest = Manifest::load_or_new(&layout, args)?;
+            manifest
+        } else {
+            Manifest::load_or_new(&layout, args)?
+        };
         manifest.write(&layout)?;
         certificates::make_missing(&layout, manifest.nodes())?;
         for (number, address) in (1..).zip(manifest.addresses()) {
-            node_file::write_missing(&layout, &layout.node(number), address, NodeOptions::default())?;
+            let (zone, is_relayed) = (manifest.zone_of(number), manifest.zones.is_some());
+            let options = NodeOptions { seeds: Vec::new(), zone, is_relayed };
+            node_file::write_missing(&layout, &layout.node(number), address, options)?;
         }
         let mut nodes = layout.nodes()?;
         nodes.retain(|node| {
             node.number <= manifest.nodes() || (node.config().exists() && !join::is_kept(node))
         });
-        Ok(Self { layout, manifest, program, nodes, _lock: lock })
+        let selection = report::selection(args, &layout);
+        Ok(Self { layout, manifest, program, selection, nodes, _lock: lock })
     }
 
-    async fn start(&self) -> Result<Children, DevError> {
-        let addresses = self.addresses();
+    async fn start(&self) -> Result<(Option<Arc<Network>>, Children), DevError> {
+        let mut addresses = self.addresses();
+        addresses.extend(self.nodes.iter().filter_map(NodeDir::listen));
         let taken = if children::stop_leftovers(&self.nodes).await {
             children::await_free(&addresses).await
         } else {
             addresses.into_iter().find(|address| !manifest::is_free(*address))
         };
-        match taken {
-            Some(address) => Err(DevError::PortTaken { address }),
-            None => Children::start(&self.program, self.nodes.clone()),
+        if let Some(address) = taken {
+            return Err(DevError::PortTaken { address });
         }
+        let latency_ms = self.manifest.latency_ms.unwrap_or_default();
+        let network = self.manifest.zones.map(|_| Network::start(&self.layout, latency_ms)).transpose()?;
+        Ok((network, Children::start(&self.program, self.nodes.clone())?))
     }
 
     /// Until a signal ends it, which is how it should, or something that should not.
-    async fn serve(&self, children: &mut Children, told: &mut StopSignals) -> Result<(), DevError> {
+    async fn serve(
+        &self,
+        network: Option<&Network>,
+        children: &mut Children,
+        told: &mut StopSignals,
+    ) -> Result<(), DevError> {
         let addresses = self.addresses();
         let is_current = profile::write(&self.layout, &addresses)?;
         let profile = Profiles::load(None)?.get(&self.layout.profile)?;
@@ -135,6 +160,8 @@ impl Dev {
             is_current,
             program: &self.program,
             pids: &children.pids(),
+            selection: &self.selection,
+            zones: network.map(Network::state),
         });
         loop {
             tokio::select! {

@@ -9,6 +9,7 @@ use shared::id::Name;
 
 use super::error::DevError;
 use super::layout::{Layout, NodeDir};
+use super::manifest;
 use crate::config::Seed;
 
 /// Of all that a node's file can say, what a node of a development cluster has to be told; the rest is left to its
@@ -16,6 +17,8 @@ use crate::config::Seed;
 #[derive(Debug, Serialize)]
 struct NodeFile {
     listen: SocketAddr,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    advertise: Option<SocketAddr>,
     #[serde(skip_serializing_if = "Option::is_none")]
     zone: Option<Name>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -41,7 +44,7 @@ fn free_above(listen: SocketAddr, distance: u16) -> SocketAddr {
         (0..16).map(|step| SocketAddr::new(listen.ip(), listen.port().wrapping_add(distance + step * 200)));
     ports
         .find(|address| {
-            std::net::TcpListener::bind(address).is_ok() && super::manifest::claim("tcp", address.port())
+            std::net::TcpListener::bind(address).is_ok() && manifest::claim("tcp", address.port())
         })
         .unwrap_or(listen)
 }
@@ -60,13 +63,15 @@ pub(super) struct NodeOptions {
     pub(super) seeds: Vec<Seed>,
     /// Its failure zone, if it is to have one of its own.
     pub(super) zone: Option<Name>,
+    /// Whether the relay binds the node's address, so that the node needs another port.
+    pub(super) is_relayed: bool,
 }
 
 /// Writes the node's file, unless one is there: people are welcome to change it.
 pub(super) fn write_missing(
     layout: &Layout,
     node: &NodeDir,
-    listen: SocketAddr,
+    address: SocketAddr,
     options: NodeOptions,
 ) -> Result<(), DevError> {
     let path = node.config();
@@ -75,14 +80,15 @@ pub(super) fn write_missing(
     }
     let certificate = node.certificate();
     let file = NodeFile {
-        listen,
+        listen: if options.is_relayed { manifest::private_address(address)? } else { address },
+        advertise: options.is_relayed.then_some(address),
         zone: options.zone,
         seeds: options.seeds,
         data_dir: node.data(),
         pid_file: node.pid(),
         gateway: Gateway {
-            http_listen: free_above(listen, 0),
-            redis_listen: free_above(listen, 100),
+            http_listen: free_above(address, 0),
+            redis_listen: free_above(address, 100),
             plain_text: true,
             anonymous: true,
             optional: true,
@@ -115,7 +121,8 @@ mod tests {
         let listen: SocketAddr = "127.0.0.1:7700".parse().unwrap();
         let seeds = vec![Seed::from(listen)];
         let zone = Some("b".parse().unwrap());
-        write_missing(&layout, &node, listen, NodeOptions { seeds: seeds.clone(), zone }).unwrap();
+        write_missing(&layout, &node, listen, NodeOptions { seeds: seeds.clone(), zone, is_relayed: false })
+            .unwrap();
         let config = Config::read(&node.config()).unwrap();
         assert_eq!(config.listen, listen);
         assert_eq!((config.zone.as_str(), config.seeds), ("b", seeds));

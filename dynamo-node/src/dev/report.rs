@@ -8,8 +8,10 @@ use std::thread;
 
 use dynamo_client::shell::quoted;
 
+use super::args::DevArgs;
 use super::children::Ended;
 use super::layout::{Layout, NodeDir};
+use super::zones::control::State;
 use crate::pid_file::Pid;
 use crate::stderr;
 
@@ -23,6 +25,10 @@ pub(super) struct Ready<'a> {
     pub(super) program: &'a Path,
     /// Which node is which process.
     pub(super) pids: &'a [(usize, Pid)],
+    /// The flags that select this cluster, from [`selection`].
+    pub(super) selection: &'a str,
+    /// The zones, if the cluster has them.
+    pub(super) zones: Option<State>,
 }
 
 impl Ready<'_> {
@@ -55,10 +61,24 @@ impl Ready<'_> {
         if let Some((number, pid)) = self.pids.last() {
             lines.push(format!("  kill -9 {pid}    # crash node-{number}; reads and writes continue"));
         }
+        lines.extend(self.zones.iter().flat_map(|state| self.zone_lines(state)));
         lines.push(String::new());
         lines.push(format!("Certificates, data and logs: {}", self.layout.directory.display()));
         lines.push("Ctrl-C stops the cluster. Run the same command to restart it with its data.".to_owned());
         lines.join("\n") + "\n"
+    }
+
+    fn zone_lines(&self, state: &State) -> Vec<String> {
+        let mut lines = vec![String::new()];
+        lines.extend(state.zones.iter().map(|zone| format!("Zone {}: {}", zone.name, zone.nodes.join(", "))));
+        lines.push(state.summary());
+        let last = state.zones.last().map_or("", |zone| &zone.name);
+        let dev = format!("{} dev{}", quoted(&self.program.to_string_lossy()), self.selection);
+        lines.push(format!("  {dev} cut {last}    # cut zone {last} off from the others"));
+        lines.push(format!("  {dev} heal    # reconnect it"));
+        lines.push(format!("  {dev} clients {last}    # run later tools and clients in zone {last}"));
+        lines.push(format!("  {dev} zones    # show the zones and their traffic"));
+        lines
     }
 
     fn tool(&self, name: &str) -> String {
@@ -99,6 +119,13 @@ impl Added<'_> {
         lines.push(format!("Ctrl-C stops only this node. `--join={name}` restarts it with its data."));
         lines.join("\n") + "\n"
     }
+}
+
+/// The flags with which another `dynamo-node dev` finds this cluster, each with a leading space.
+pub(super) fn selection(args: &DevArgs, layout: &Layout) -> String {
+    let dir = args.dir.as_ref().map(|_| format!(" --dir {}", quoted(&layout.directory.to_string_lossy())));
+    let name = args.name.as_ref().map(|name| format!(" --name {name}"));
+    dir.into_iter().chain(name).collect()
 }
 
 /// Says that a node that was added is there.
@@ -166,7 +193,6 @@ fn run_again(node: &NodeDir, program: &Path) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::dev::args::DevArgs;
 
     fn text(program: &str, is_current: bool) -> String {
         let layout = Layout::of(&DevArgs {
@@ -181,6 +207,8 @@ mod tests {
             is_current,
             program: Path::new(program),
             pids: &[(1, 11), (2, 12)],
+            selection: "",
+            zones: None,
         }
         .text()
     }

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use crate::addition::{Addition, free_address};
 use crate::lab::Home;
-use crate::output::{Output, code, end_of};
+use crate::output::{Output, code, end_of, run};
 use crate::patience::{PATIENCE, await_until};
 use crate::process::{self, Signal};
 
@@ -181,6 +181,7 @@ impl Cluster {
 
     /// Gives a node that does not run another port, and these seeds; says where it will be.
     pub fn relocate(&mut self, n: usize, seeds: &[SocketAddr]) -> SocketAddr {
+        self.assert_no_zones();
         let address = free_address(&self.ready.addresses);
         let file = self.node(n).join("node.toml");
         let before = fs::read_to_string(&file).expect("it has run");
@@ -204,12 +205,49 @@ impl Cluster {
 
     /// The same with a name of one's own in its certificate; its folder is called by its number all the same.
     pub fn add_as(&mut self, name: &str, zone: Option<&str>) -> usize {
+        self.assert_no_zones();
         let n = self.ready.addresses.len() + 1;
         let addition = Addition { name, seeds: &self.ready.addresses, zone };
         let address = addition.prepare(&self.home, &self.directory, &self.node(n));
         self.ready.addresses.push(address);
         self.restart(n);
         n
+    }
+
+    /// Cuts a zone off from the others. Like the next three methods, it needs a cluster started with `--zones`.
+    pub fn cut(&self, zone: &str) {
+        self.control(&["cut", zone]);
+    }
+
+    /// Reconnects all zones.
+    pub fn heal(&self) {
+        self.control(&["heal"]);
+    }
+
+    /// Places the tools and QUIC clients that start from now on.
+    pub fn place_clients(&self, zone: &str) {
+        self.control(&["clients", zone]);
+    }
+
+    /// The UDP payload that has crossed zones since the cluster started.
+    pub fn bytes_between_zones(&self) -> u64 {
+        let state: serde_json::Value =
+            serde_json::from_slice(&self.control(&["zones", "--json"]).stdout).expect("it prints JSON");
+        let zones = state.get("zones").and_then(|zones| zones.as_array()).expect("it lists zones");
+        zones.iter().map(|zone| zone["sent_bytes"].as_u64().expect("it counts bytes")).sum()
+    }
+
+    fn control(&self, arguments: &[&str]) -> Output {
+        let mut command = self.home.command("dynamo-node");
+        command.args(["dev", "--dir"]).arg(&self.directory).args(arguments);
+        let output = run(command, b"");
+        assert_eq!(output.code, 0, "dev {arguments:?}: {}", output.stderr);
+        output
+    }
+
+    /// Nodes of a cluster with zones are behind `dev`'s relay, which would not learn of a new address.
+    fn assert_no_zones(&self) {
+        assert!(!self.directory.join("control").exists(), "with --zones, add nodes with `dev --join`");
     }
 
     /// Asks `dev` to end, as Ctrl-C does, and waits until it has: everything it said, and its exit code.
