@@ -130,11 +130,15 @@ impl Lifecycle {
             None => Some(Unready::Waiting),
             Some(_) if state.down.is_empty() => None,
             Some(cluster) => {
-                let (r, w) = (usize::from(cluster.quorum.r()), usize::from(cluster.quorum.w()));
-                // Any member can take a sloppy write, so W limits the owners only if too few members are left.
-                let has_fallbacks = !cluster.strict && cluster.members.len() - state.down.len() >= w;
+                let needed = |owners: &[NodeId]| {
+                    let quorum = cluster.quorum_of(owners);
+                    let (r, w) = (usize::from(quorum.r()), usize::from(quorum.w()));
+                    // Any member can take a sloppy write, so W limits the owners only if too few members are left.
+                    let has_fallbacks = !cluster.strict && cluster.members.len() - state.down.len() >= w;
+                    if has_fallbacks { r } else { r.max(w) }
+                };
                 let lists = cluster.partitions.iter().map(|partition| cluster.placed(partition).readers());
-                missing_quorum(lists, &state.down, if has_fallbacks { r } else { r.max(w) })
+                missing_quorum(lists, &state.down, needed)
             }
         };
     }
@@ -156,12 +160,12 @@ impl Lifecycle {
 fn missing_quorum<'a>(
     lists: impl Iterator<Item = &'a [NodeId]>,
     down: &BTreeSet<NodeId>,
-    needed: usize,
+    needed: impl Fn(&[NodeId]) -> usize,
 ) -> Option<Unready> {
     let (mut without, mut total) = (0, 0);
     for owners in lists {
         total += 1;
-        without += usize::from(owners.iter().filter(|owner| !down.contains(owner)).count() < needed);
+        without += usize::from(owners.iter().filter(|owner| !down.contains(owner)).count() < needed(owners));
     }
     (without * 2 > total).then_some(Unready::NoQuorum { without, total })
 }
@@ -174,7 +178,11 @@ mod tests {
     fn only_the_minority_side_of_a_network_partition_is_unready() {
         let lists = [0, 1, 2, 3, 4].map(|first| [0, 1, 2].map(|step| NodeId((first + step) % 5)));
         let without = |down: &[u64]| {
-            missing_quorum(lists.iter().map(|list| &list[..]), &down.iter().copied().map(NodeId).collect(), 2)
+            missing_quorum(
+                lists.iter().map(|list| &list[..]),
+                &down.iter().copied().map(NodeId).collect(),
+                |_| 2,
+            )
         };
         assert_eq!(without(&[0, 1]), None);
         assert_eq!(without(&[2, 3, 4]), Some(Unready::NoQuorum { without: 3, total: 5 }));

@@ -75,6 +75,27 @@ impl Quorum {
         Self::new(self.n, r.unwrap_or(self.r), w.unwrap_or(self.w))
     }
 
+    /// The R and W that a change of the replication factor to `n` leads to.
+    ///
+    /// A majority stays a majority, and all replicas stay all. Any other number is kept, up to `n`. If the
+    /// quorums overlapped, R is then raised until they do again.
+    pub fn resized(self, n: u8) -> Result<Self, NotAQuorum> {
+        let resized = Self::new(n, self.scale(self.r, n), self.scale(self.w, n))?;
+        let r = if self.overlaps() { resized.r.max(n - resized.w + 1) } else { resized.r };
+        Ok(Self { r, ..resized })
+    }
+
+    /// What `count` of N replicas corresponds to among `n`, by the rules of [`Self::resized`].
+    pub fn scale(self, count: u8, n: u8) -> u8 {
+        if count == self.n / 2 + 1 {
+            n / 2 + 1
+        } else if count == self.n {
+            n
+        } else {
+            count.min(n)
+        }
+    }
+
     /// Whether every read quorum meets every write quorum: R+W>N.
     pub fn overlaps(self) -> bool {
         self.r.saturating_add(self.w) > self.n
@@ -112,6 +133,28 @@ mod tests {
         }
         assert!(Quorum::new(1, 1, 1).is_ok());
         assert!(Quorum::new(16, 16, 16).is_ok());
+    }
+
+    #[test]
+    fn resizing_keeps_majorities_and_overlap() {
+        let resized =
+            |(n, r, w), to| <(u8, u8, u8)>::from(Quorum::new(n, r, w).unwrap().resized(to).unwrap());
+        assert_eq!(resized((1, 1, 1), 3), (3, 2, 2));
+        assert_eq!(resized((3, 2, 2), 5), (5, 3, 3));
+        assert_eq!(resized((5, 3, 3), 3), (3, 2, 2));
+        assert_eq!(resized((3, 1, 3), 5), (5, 1, 5));
+        assert_eq!(resized((3, 1, 1), 5), (5, 1, 1));
+        assert_eq!(resized((2, 1, 2), 3), (3, 2, 2));
+        assert!(Quorum::DEFAULT.resized(0).is_err() && Quorum::DEFAULT.resized(17).is_err());
+        let sizes = || 1..=Quorum::N_MAX;
+        for (n, r, w) in sizes().flat_map(|n| (1..=n).flat_map(move |r| (1..=n).map(move |w| (n, r, w)))) {
+            let quorum = Quorum::new(n, r, w).unwrap();
+            assert_eq!(quorum.resized(n), Ok(quorum));
+            assert!(
+                !quorum.overlaps() || sizes().all(|to| quorum.resized(to).unwrap().overlaps()),
+                "{quorum}"
+            );
+        }
     }
 
     #[test]

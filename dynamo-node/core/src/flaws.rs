@@ -15,6 +15,10 @@ pub struct Flaws {
     /// A new owner takes its evidence before enough old owners refuse the old phase, and replicas take requests of any phase
     /// (rule P14).
     pub skips_fence: bool,
+    /// When a partition's replication factor changes, owners that stay count as complete (rule P14).
+    pub stayers_skip_filling: bool,
+    /// A write needs the cluster's W of each list, whatever its length (rule P14).
+    pub one_write_quorum: bool,
     /// An old copy goes as soon as the partition is settled, without being compared (rule P14).
     pub drops_early: bool,
     /// Hints for a node that is no owner any more are forgotten (rule P8).

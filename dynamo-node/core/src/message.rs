@@ -431,6 +431,9 @@ pub enum Compare {
         op: OpId,
         /// Partitions with the asker's roots and reap epochs.
         roots: Vec<(PartitionId, u128, u64)>,
+        /// Whether the asker fills these partitions for a ring change, which an owner that stays does in a resize.
+        #[serde(with = "InfoSince::<3>")]
+        is_fill: bool,
     },
     /// These.
     Differ {

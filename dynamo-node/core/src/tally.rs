@@ -117,6 +117,10 @@ impl OwnerTally {
         self.counted.insert(owner);
     }
 
+    fn reached(&self) -> u8 {
+        u8::try_from(self.counted.len()).unwrap_or(u8::MAX)
+    }
+
     fn verdict(&self) -> Verdict {
         let needed = usize::from(self.needed);
         if self.counted.len() >= needed {
@@ -140,9 +144,9 @@ pub(crate) struct Tallies {
 }
 
 impl Tallies {
-    /// Nobody has answered yet, and nobody is awaited.
-    pub(crate) fn new(lists: &[Nodes], needed: u8, counts_joiners: bool) -> Self {
-        let tally = |list: &Nodes| (list.clone(), OwnerTally::new(needed));
+    /// Nobody has answered yet, and nobody is awaited. `needed` gives each list's quorum.
+    pub(crate) fn new(lists: &[Nodes], needed: impl Fn(&[NodeId]) -> u8, counts_joiners: bool) -> Self {
+        let tally = |list: &Nodes| (list.clone(), OwnerTally::new(needed(list)));
         Self { lists: lists.iter().map(tally).collect(), counts_joiners }
     }
 
@@ -170,15 +174,14 @@ impl Tallies {
         self.lists.iter().any(|(_, tally)| tally.awaited.contains_key(&node))
     }
 
-    /// How many were wanted of each list.
+    /// How many were wanted of the list that is furthest from its quorum.
     pub(crate) fn needed(&self) -> u8 {
-        self.lists.first().map_or(0, |(_, tally)| tally.needed)
+        self.furthest().map_or(0, |tally| tally.needed)
     }
 
-    /// How many have counted in the list that has fewest.
+    /// How many have counted in that list.
     pub(crate) fn reached(&self) -> u8 {
-        let reached = self.lists.iter().map(|(_, tally)| tally.counted.len()).min().unwrap_or(0);
-        u8::try_from(reached).unwrap_or(u8::MAX)
+        self.furthest().map_or(0, OwnerTally::reached)
     }
 
     /// Where the list stands that stands worst.
@@ -187,6 +190,11 @@ impl Tallies {
             (Verdict::Lost, _) | (_, Verdict::Reached) => worst,
             (_, verdict) => verdict,
         })
+    }
+
+    fn furthest(&self) -> Option<&OwnerTally> {
+        let tallies = self.lists.iter().map(|(_, tally)| tally);
+        tallies.min_by_key(|tally| i16::from(tally.reached()) - i16::from(tally.needed))
     }
 
     fn counted(&self) -> usize {
@@ -207,7 +215,7 @@ mod tests {
     #[test]
     fn a_moving_partition_needs_a_quorum_of_both_lists() {
         let [old, new] = [[1, 2, 3], [1, 4, 5]].map(|list| Nodes::from(list.map(NodeId)));
-        let mut tallies = Tallies::new(&[old, new], 2, false);
+        let mut tallies = Tallies::new(&[old, new], |_| 2, false);
         for node in 1..=5 {
             tallies.await_node(NodeId(node), NodeId(node));
         }

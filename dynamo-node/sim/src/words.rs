@@ -38,7 +38,7 @@ fn of_envelope(way: &str, other: shared::id::NodeId, envelope: &Envelope) -> Str
         Body::Compare(Compare::Sums { op, partition, under, .. }) => {
             format!("{way} {other:04x} sums {op:?} under {} spans of {partition}", under.len())
         }
-        Body::Compare(Compare::Roots { op, roots }) => {
+        Body::Compare(Compare::Roots { op, roots, .. }) => {
             format!("{way} {other:04x} roots {op:?} of {} partitions", roots.len())
         }
         body => cut(format!("{way} {other:04x} {body:?}")),

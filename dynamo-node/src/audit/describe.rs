@@ -84,6 +84,11 @@ pub(super) fn command(command: &Command) -> (String, Value) {
             };
             (text, json!({ "set_token": { "name": name, "options": options } }))
         }
+        Command::StageReplicas { changes, replicas } => {
+            let all = changes.iter().map(ToString::to_string).chain([format!("replicas {replicas}")]);
+            let stage = json!({ "stage": { "changes": changes_json(changes), "replicas": replicas } });
+            (format!("stage: {}", listed(all)), stage)
+        }
         Command::Reload => ("reload the configuration".to_owned(), json!({ "reload": {} })),
         _ => (format!("{command:?}"), json!(command)),
     }

@@ -293,7 +293,9 @@ impl Runtime {
                 });
                 return;
             }
-            (Ask::Query(query), ReplyTo::Link(responder)) => return answer(responder, &self.report(&query)),
+            (Ask::Query(query), ReplyTo::Link(responder)) => {
+                return answer(responder, &self.report(now, &query));
+            }
             // The gateway sends none.
             (Ask::Query(_), _) => return,
             (Ask::Look(look), to) => Input::Look(self.call(to), look),

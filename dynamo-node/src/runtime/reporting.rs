@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_core::effect::Notice;
+use dynamo_core::time::Now;
 use dynamo_transport::Responder;
 use shared::error::Failure;
 use shared::wire::control::{Query, QueryResult, Report};
@@ -44,7 +45,7 @@ impl Runtime {
         answer(responder, &result);
     }
 
-    pub(super) fn report(&self, query: &Query) -> QueryResult {
+    pub(super) fn report(&self, now: Now, query: &Query) -> QueryResult {
         let report = match query {
             Query::Tuning => self.node.declared().map(|declared| Report::Tuning(declared.state.tuning)),
             Query::TokenOptions => self
@@ -53,6 +54,13 @@ impl Runtime {
                 .map(|declared| Report::TokenOptions(declared.state.token_options.clone())),
             Query::Conditional => Some(Report::Conditional(self.conditional.report.clone())),
             Query::Background => self.background.clone().map(Report::Background),
+            Query::Replication => {
+                self.node.declared().map(|declared| Report::Replication(declared.state.replication_report()))
+            }
+            Query::Plan(query) => self.node.plan(now, query).transpose()?.map(|mut plan| {
+                self.estimate(&mut plan);
+                Report::Plan(Box::new(plan))
+            }),
             _ if self.node.has_left() => None,
             _ => return Err(Failure::Malformed { reason: "unsupported query".to_owned() }),
         };

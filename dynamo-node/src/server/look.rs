@@ -30,7 +30,9 @@ pub(super) async fn serve(connection: &Connection, server: &ServerContext) {
             server.info.backups.record(record, connection, &server.auditor)?;
             Ok(Wanted::Ask(Ask::Query(query)))
         }
-        Received::Extension(query) if role == Role::Client && query != Query::Tuning => {
+        Received::Extension(query)
+            if role == Role::Client && !matches!(query, Query::Tuning | Query::Replication) =>
+        {
             Err(not_for_clients("status"))
         }
         Received::Extension(Query::Clients) => {

@@ -16,7 +16,9 @@ use super::clients::ClientsReport;
 use super::conditional::ConditionalReport;
 use super::node::{BackupRecord, ConfigurationReport, NodeReport};
 use super::options::{BucketOptions, BucketOptionsPatch, TokenOptions};
+use super::plan::{Change, Plan};
 use super::protocol::{MessageSince, Protocol, decode_from};
+use super::replication::{PlanQuery, ReplicationReport};
 use super::slowlog::{SlowLogPage, SlowLogQuery};
 use super::usage::{LargestKeysPage, LargestKeysQuery, PartitionUsage, UsageReport};
 use crate::error::Failure;
@@ -98,6 +100,10 @@ pub enum Query {
     Clients,
     /// The node's slow requests.
     SlowLog(SlowLogQuery),
+    /// The replication factor and its changes.
+    Replication,
+    /// [`Look::Plan`](super::look::Look::Plan) with a replication factor that is not staged.
+    Plan(PlanQuery),
 }
 
 /// The result of a [`Query`].
@@ -130,6 +136,10 @@ pub enum Report {
     Clients(ClientsReport),
     /// To [`Query::SlowLog`].
     SlowLog(SlowLogPage),
+    /// To [`Query::Replication`].
+    Replication(ReplicationReport),
+    /// To [`Query::Plan`].
+    Plan(Box<Plan>),
 }
 
 /// The answer to a [`Query`].
@@ -168,6 +178,14 @@ pub enum Command {
     },
     /// Makes the node reload its configuration file.
     Reload,
+    /// [`Admin::Stage`] and a new replication factor, atomically. It takes the place of a staged one, and has
+    /// the last of the returned numbers.
+    StageReplicas {
+        /// Changes of members; may be empty.
+        changes: Vec<Change>,
+        /// The new N.
+        replicas: u8,
+    },
 }
 
 /// The cluster-wide settings added since [`ClusterSettings`] was released. Part of the cluster metadata.

@@ -23,6 +23,7 @@ pub mod options;
 pub mod plan;
 pub mod protocol;
 pub mod repair;
+pub mod replication;
 pub mod rpc;
 pub mod scan;
 pub mod slowlog;

@@ -65,6 +65,13 @@ pub struct PeerLink {
     pub outages_total: u64,
     /// Outages of kind [`OutageKind::Crash`] since this node started.
     pub crashes_total: u64,
+    /// The lowest recent round-trip time in microseconds: the distance, without queueing. It is kept while the
+    /// peer is down; `None` if it was never connected.
+    pub base_rtt_us: Option<u64>,
+    /// UDP payload sent to the peer since this node started.
+    pub sent_bytes: u64,
+    /// The same per second, over the last few seconds.
+    pub sent_bytes_per_second: u64,
 }
 
 impl PeerLink {
@@ -81,6 +88,9 @@ impl PeerLink {
             outages: Vec::new(),
             outages_total: 0,
             crashes_total: 0,
+            base_rtt_us: None,
+            sent_bytes: 0,
+            sent_bytes_per_second: 0,
         }
     }
 

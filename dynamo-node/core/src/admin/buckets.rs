@@ -48,6 +48,7 @@ pub(super) fn set(
         None => (fresh(entropy, next)?, Bucket::plain(name.clone())),
     };
     next.buckets.insert(id, patched(before, patch));
+    super::replicas::check_mixed(next)?;
     Ok(Done::BucketSet { version: next.version, id, is_new })
 }
 

@@ -1,7 +1,7 @@
 //! Changes the cluster-wide defaults for buckets and requests (rule P12).
 //!
 //! Changes apply to later requests only: a write acknowledged at a smaller W may stay on that few replicas
-//! until it is repaired. R+W<=N is allowed. N and Q are fixed.
+//! until it is repaired. R+W<=N is allowed. N changes through a plan, and Q is fixed.
 
 use shared::error::Failure;
 use shared::key::VALUE_BYTES_MAX;
@@ -43,6 +43,7 @@ pub(super) fn set(
     }
     check(next, after)?;
     next.quorum = next.quorum.with(Some(after.r), Some(after.w))?;
+    super::replicas::check_mixed(next)?;
     next.strict = after.strict;
     next.durability = after.durability;
     next.value_bytes_max = after.value_bytes_max;

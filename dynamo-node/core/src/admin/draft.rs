@@ -7,8 +7,9 @@ use shared::id::{NodeId, OperationId};
 use shared::wire::admin::{Admin, Commit, Done};
 use shared::wire::look::Liveness;
 use shared::wire::plan::{Author, Blocker, Change, Staged};
+use shared::wire::replication::StagedReplicas;
 
-use super::plan::{self, Ground, Newcomer, Observed, Target};
+use super::plan::{self, Ground, ListRules, Newcomer, Observed, Target};
 use super::{buckets, certificates, cluster, upgrade};
 use crate::context::Context;
 use crate::state::transition::Undertaking;
@@ -41,7 +42,7 @@ pub(crate) fn draft(
             return Err(Failure::Conflict { reason });
         }
         Admin::Stage { changes } => {
-            let numbers = stage(cx, view, &mut next, author, changes)?;
+            let numbers = stage(cx, view, &mut next, author, changes, None)?;
             Done::Staged { version, numbers }
         }
         Admin::Clear { numbers } => Done::Cleared { version, numbers: clear(&mut next, numbers)? },
@@ -91,20 +92,22 @@ pub(crate) fn draft(
     Ok(Drafted { next, done })
 }
 
-fn stage(
+/// Stages changes of members and of the replication factor, all or none. Returns their numbers.
+pub(super) fn stage(
     cx: &Context<'_>,
     view: View<'_>,
     next: &mut ClusterState,
     author: &Author,
     changes: &[Change],
+    replicas: Option<u8>,
 ) -> Result<Vec<u64>, Failure> {
-    if changes.is_empty() || next.staged.len() + changes.len() > STAGED_MAX {
+    if (changes.is_empty() && replicas.is_none()) || next.staged.len() + changes.len() > STAGED_MAX {
         let reason = format!("between 1 and {STAGED_MAX} changes may be staged; nothing was staged");
         return Err(Failure::Refused { reason });
     }
     let surroundings = Surroundings::of(view, cx.me.node, cx.now);
     let staged: Vec<Change> = next.staged.iter().map(|staged| staged.change.clone()).collect();
-    plan::check(&surroundings.ground(view.state()), &staged, changes)?;
+    plan::check_with(&mut surroundings.ground(view.state()), &staged, changes, replicas)?;
     upgrade::check_joiners(view, cx, changes)?;
     let mut numbers = Vec::new();
     for change in changes {
@@ -117,18 +120,36 @@ fn stage(
             staged_ms: cx.now.wall.0,
         });
     }
+    if let Some(replicas) = replicas {
+        next.staged_ever += 1;
+        numbers.push(next.staged_ever);
+        next.replication.staged =
+            Some(StagedReplicas::new(next.staged_ever, replicas, author.clone(), cx.now.wall.0));
+    }
     Ok(numbers)
 }
 
+/// Whether this author's changes are staged under these numbers.
+pub(super) fn are_staged(state: &ClusterState, author: &Author, numbers: &[u64], changes: &[Change]) -> bool {
+    numbers.iter().zip(changes).all(|(number, change)| {
+        state
+            .staged
+            .iter()
+            .any(|staged| (&staged.number, &staged.change, &staged.author) == (number, change, author))
+    })
+}
+
 fn clear(next: &mut ClusterState, numbers: &[u64]) -> Result<Vec<u64>, Failure> {
-    let is_staged = |number: &u64| next.staged.iter().any(|staged| staged.number == *number);
-    if let Some(missing) = numbers.iter().find(|number| !is_staged(number)) {
+    let of_replicas = next.replication.staged.iter().map(|staged| staged.number);
+    let mut cleared: Vec<u64> = next.staged.iter().map(|staged| staged.number).chain(of_replicas).collect();
+    if let Some(missing) = numbers.iter().find(|number| !cleared.contains(number)) {
         let reason = format!("there is no staged change number {missing}; nothing was cleared");
         return Err(Failure::Conflict { reason });
     }
-    let goes = |staged: &Staged| numbers.is_empty() || numbers.contains(&staged.number);
-    let cleared = next.staged.iter().filter(|staged| goes(staged)).map(|staged| staged.number).collect();
-    next.staged.retain(|staged| !goes(staged));
+    cleared.retain(|number| numbers.is_empty() || numbers.contains(number));
+    cleared.sort_unstable();
+    next.staged.retain(|staged| !cleared.contains(&staged.number));
+    next.replication.staged.take_if(|staged| cleared.contains(&staged.number));
     Ok(cleared)
 }
 
@@ -162,7 +183,7 @@ fn commit_to(
         return Err(Failure::Conflict { reason });
     }
     refuse_blockers(&plan.blockers, commit.insist)?;
-    if plan.moves.is_empty() && changes.is_empty() {
+    if plan.moves.is_empty() && changes.is_empty() && ground.replicas.is_none() {
         let reason = "nothing is staged, and the ring is balanced: there is nothing to commit".to_owned();
         return Err(Failure::Refused { reason });
     }
@@ -179,6 +200,7 @@ fn commit_to(
         wall_ms: cx.now.wall.0,
         target: members,
         ring,
+        replicas: ground.replicas.unwrap_or(state.quorum.n()),
         replicas_moved: plan.replicas_moved,
         accepts_loss: commit.insist,
         lost,
@@ -229,11 +251,18 @@ impl Surroundings {
 
     /// What plans start from.
     pub(crate) fn ground<'a>(&'a self, state: &'a ClusterState) -> Ground<'a> {
+        let mut lists = BTreeMap::new();
+        for list in state.ring.lists() {
+            let rules = || ListRules { n: state.factor_of(list), quorum_least: state.quorum_least(list) };
+            lists.entry(list.len()).or_insert_with(rules);
+        }
         Ground {
             cluster: state.cluster,
             ring_version: state.ring_version,
             quorum: state.quorum,
-            quorum_least: state.quorum_least(),
+            replicas: state.replication.staged.as_ref().map(|staged| staged.replicas),
+            lists,
+            buckets: &state.buckets,
             ring: &state.ring,
             members: &state.members,
             left: &state.left,

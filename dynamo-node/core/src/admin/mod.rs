@@ -13,4 +13,5 @@ pub(crate) mod draft;
 pub(crate) mod plan;
 pub(crate) mod proposals;
 pub(crate) mod rebalance;
+mod replicas;
 mod upgrade;

@@ -12,7 +12,7 @@ use shared::error::Failure;
 use shared::id::NodeId;
 use shared::wire::admin::{Admin, Commit, Done};
 use shared::wire::control::{AdminRequest, Received};
-use shared::wire::plan::{Author, Change, Staged};
+use shared::wire::plan::Author;
 
 use super::draft::{self, Drafted};
 use super::{buckets, certificates, cluster, command, upgrade};
@@ -181,7 +181,7 @@ impl Proposals {
         }
         let drafted = match admin {
             Received::Base(admin) => draft::draft(cx, view, author, admin),
-            Received::Extension(command) => command::draft(cx.entropy, view, command),
+            Received::Extension(command) => command::draft(cx, view, author, command),
         };
         let drafted = match drafted {
             Ok(drafted) => drafted,
@@ -277,7 +277,7 @@ impl Proposals {
         }
         let admin = match admin {
             Received::Base(admin) => admin,
-            Received::Extension(command) => return command::is_applied(state, command, &tried.done),
+            Received::Extension(command) => return command::is_applied(state, author, command, &tried.done),
         };
         match (&tried.done, admin) {
             (Done::Committed { operation, .. }, _) => {
@@ -285,13 +285,7 @@ impl Proposals {
                     || state.operations.iter().any(|ended| ended.id == *operation)
             }
             (Done::Staged { numbers, .. }, Admin::Stage { changes }) => {
-                let is_there = |(number, change): (&u64, &Change)| {
-                    let is_it = |staged: &Staged| {
-                        staged.number == *number && staged.change == *change && staged.author == *author
-                    };
-                    state.staged.iter().any(is_it)
-                };
-                numbers.iter().zip(changes).all(is_there)
+                draft::are_staged(state, author, numbers, changes)
             }
             (&Done::BucketSet { id, is_new, .. }, Admin::SetBucket { patch, .. }) => {
                 buckets::is_set(state, id, is_new, patch)

@@ -162,11 +162,12 @@ fn away(view: View<'_>) -> Option<String> {
     // A member that stays may drop its old copies later.
     let joint = transition.moves.iter().filter(|(_, moving)| moving.phase == Phase::Joint);
     let filling = joint.flat_map(|(&partition, moving)| {
-        let owners = state.placed(partition).readers();
-        let new = moving.next.iter().filter(move |node| !owners.contains(node));
+        let placed = state.placed(partition);
+        let owners = placed.readers();
+        let new = moving.next.iter().filter(move |&&node| placed.must_fill(node));
         let missing = owners.iter().filter(|&&node| !view.members.is_not_down(node));
         // A write is on W owners: with fewer than W missing, the others have all of them.
-        let are_needed = missing.clone().count() >= usize::from(state.write_quorum_least());
+        let are_needed = missing.clone().count() >= usize::from(state.write_quorum_least(owners));
         let is_kept =
             |node: &&NodeId| state.members.get(node).is_some_and(|member| member.status != Status::Lost);
         new.chain(missing.filter(move |_| are_needed).filter(is_kept)).copied()

@@ -25,7 +25,7 @@ pub(super) fn ask(
     has_whole_copy: impl Fn(PartitionId) -> bool,
 ) -> Option<Compare> {
     let (query, op, about) = match said {
-        Compare::Roots { op, roots } => {
+        Compare::Roots { op, roots, .. } => {
             let (roots, absent): (Vec<_>, Vec<_>) =
                 roots.into_iter().partition(|&(partition, ..)| has_whole_copy(partition));
             let absent = absent.into_iter().map(|(partition, ..)| partition).collect();

@@ -211,7 +211,8 @@ impl Exchange {
                 self.own = partitions.iter().copied().zip(found).collect();
                 let own = self.own.iter();
                 let roots = own.map(|(&partition, &(root, stands))| (partition, root, stands)).collect();
-                self.say(cx, |op| Compare::Roots { op, roots });
+                let is_fill = self.purpose == Purpose::Fill;
+                self.say(cx, |op| Compare::Roots { op, roots, is_fill });
             }
             (ExchangeState::Sums { under, own }, Found::Sums(sums)) => {
                 own.clone_from(&sums);

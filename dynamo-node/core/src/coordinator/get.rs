@@ -46,8 +46,6 @@ pub(super) struct Get {
     pub(super) is_poll: bool,
     row: Row,
     settings: Settings,
-    /// What acknowledged writes have reached: the cluster's W, or the bucket's if that is less.
-    write_quorum: u8,
     list: PreferenceList,
     /// The other nodes to ask, and for whom they stand in.
     others: Targets,
@@ -113,19 +111,20 @@ impl Get {
 
     fn new(cx: &Context<'_>, view: View<'_>, charge: Charge, row: Row, settings: Settings) -> Box<Self> {
         let Charge { caller, deadline, reader, log } = charge;
+        let list = view.preference_list(&row);
+        let tally = Tally::new(settings.quorums.for_list(view.state(), &list.readers).r());
         Box::new(Self {
             caller: Some(caller),
             is_for_repair: caller == Caller::Nobody,
             is_poll: false,
-            write_quorum: view.state().write_quorum_of(row.bucket()).min(view.state().quorum.w()),
-            list: view.preference_list(&row),
+            list,
             row,
             settings,
             others: Targets::new(),
             spares: Targets::new(),
             spares_at: cx.now.monotonic.plus_ms(cx.config.hedge_after_ms),
             quick: None,
-            tally: Tally::new(settings.quorum.r()),
+            tally,
             uncompared: 0,
             answers: BTreeMap::default(),
             unreadable: BTreeSet::default(),
@@ -218,7 +217,7 @@ impl Get {
 
     /// Asks everybody from the beginning, under a new name.
     fn again(&mut self, cx: &mut Context<'_>, view: View<'_>) -> (OpId, Step) {
-        self.tally = Tally::new(self.settings.quorum.r());
+        self.tally = Tally::new(self.settings.quorums.for_list(view.state(), &self.list.readers).r());
         self.uncompared = 0;
         self.answers.clear();
         self.unreadable.clear();

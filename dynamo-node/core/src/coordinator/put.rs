@@ -33,7 +33,6 @@ use crate::pending::{HandoffStep, Pending};
 use crate::record::{Encoded, Record, Write};
 use crate::ring::preference::{PreferenceList, Target};
 use crate::row::Row;
-use crate::state::ClusterState;
 use crate::store::{Effected, Found, HintBody, OpKind, Outcome, Query, StoreFailure};
 use crate::tally::Verdict;
 use crate::time::{Instant, Timestamp};
@@ -77,24 +76,20 @@ pub(super) struct Put {
     outcome: Option<Result<(), Failure>>,
 }
 
-/// How many have to confirm a write at least, whatever its client asks for: where somebody is concerned who has only begun to join,
-/// as many as acknowledged writes have at least. A joiner may be dismissed while it is away, and what it alone had would go with it.
-fn least_beside_joiners(state: &ClusterState, list: &PreferenceList, me: NodeId) -> u8 {
-    let is_concerned = state.is_joining(me) || list.holders.iter().any(|&node| state.is_joining(node));
-    if is_concerned { state.write_quorum_least() } else { 0 }
-}
-
 fn spread_over(
     cx: &Context<'_>,
     view: View<'_>,
     list: PreferenceList,
     settings: Settings,
 ) -> Result<Spread, Failure> {
+    let (me, state) = (cx.me.node, view.state());
     let manner = Manner {
-        me: cx.me.node,
-        w: settings.quorum.w().max(least_beside_joiners(view.state(), &list, cx.me.node)),
+        me,
+        quorums: settings.quorums,
+        has_joiner: state.is_joining(me) || list.holders.iter().any(|&node| state.is_joining(node)),
         strict: settings.strict,
         counts_joiners: cx.config.flaws.counts_joiners,
+        one_write_quorum: cx.config.flaws.one_write_quorum,
     };
     Spread::choose(view, list, manner)
 }

@@ -4,15 +4,15 @@ use shared::error::Failure;
 use shared::id::BucketId;
 use shared::level::Durability;
 use shared::map::{Bucket, ConflictPolicy};
-use shared::quorum::Quorum;
 use shared::wire::update::Convergent;
 
 use crate::state::ClusterState;
+use crate::state::quorums::Quorums;
 
 /// What a request goes by.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Settings {
-    pub(super) quorum: Quorum,
+    pub(super) quorums: Quorums,
     pub(super) strict: bool,
     pub(super) durability: Durability,
     pub(super) policy: ConflictPolicy,
@@ -40,9 +40,8 @@ impl Settings {
     /// Resolves them; r or w out of range and an unknown bucket are refused.
     pub(super) fn of(state: &ClusterState, bucket: BucketId, own: Own) -> Result<Self, Failure> {
         let bucket: &Bucket = state.buckets.get(&bucket).ok_or(Failure::UnknownBucket)?;
-        let quorum = state.quorum.with(own.r.or(bucket.r), own.w.or(bucket.w))?;
         Ok(Self {
-            quorum,
+            quorums: Quorums::of(state.quorum, bucket, own.r, own.w)?,
             strict: own.strict.or(bucket.strict).unwrap_or(state.strict),
             durability: own.durability.or(bucket.durability).unwrap_or(state.durability),
             policy: bucket.conflict_policy,

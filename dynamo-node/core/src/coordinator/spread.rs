@@ -8,16 +8,36 @@ use shared::id::NodeId;
 use smallvec::SmallVec;
 
 use crate::ring::preference::{PreferenceList, Target};
+use crate::state::ClusterState;
+use crate::state::quorums::Quorums;
 use crate::tally::{Tallies, Verdict};
 use crate::view::View;
 
 /// How a write is to be spread.
 #[derive(Debug, Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "two are flaws for the simulator")]
 pub(super) struct Manner {
     pub(super) me: NodeId,
-    pub(super) w: u8,
+    pub(super) quorums: Quorums,
+    /// Whether a node is involved that has only begun to join. It may be dismissed while it is away, and what it alone had would
+    /// go with it. So the write needs at least the smallest configured W, whatever its client asks for.
+    pub(super) has_joiner: bool,
     pub(super) strict: bool,
     pub(super) counts_joiners: bool,
+    pub(super) one_write_quorum: bool,
+}
+
+impl Manner {
+    /// The W of a replica list.
+    fn w(self, state: &ClusterState, list: &[NodeId]) -> u8 {
+        let quorum =
+            if self.one_write_quorum { self.quorums.nominal() } else { self.quorums.for_list(state, list) };
+        if self.has_joiner && !self.one_write_quorum {
+            quorum.w().max(state.write_quorum_least(list))
+        } else {
+            quorum.w()
+        }
+    }
 }
 
 /// Where one write has gone.
@@ -46,19 +66,19 @@ impl Spread {
         if !list.readers.contains(&manner.me) {
             take_a_place(view, &list, manner, &mut targets)?;
         }
-        let mut spread = Self::empty(list, manner);
+        let mut spread = Self::empty(view, list, manner);
         for target in targets {
             spread.await_target(target);
         }
         if spread.tallies.verdict() == Verdict::Lost {
-            return Err(Failure::QuorumNotMet { needed: manner.w, reached: 0, uncompared: 0 });
+            return Err(Failure::QuorumNotMet { needed: spread.needed(), reached: 0, uncompared: 0 });
         }
         Ok(spread)
     }
 
-    fn empty(list: PreferenceList, manner: Manner) -> Self {
+    fn empty(view: View<'_>, list: PreferenceList, manner: Manner) -> Self {
         Self {
-            tallies: Tallies::new(&list.lists, manner.w, manner.counts_joiners),
+            tallies: Tallies::new(&list.lists, |list| manner.w(view.state(), list), manner.counts_joiners),
             manner,
             list,
             asked: BTreeMap::default(),
@@ -72,7 +92,7 @@ impl Spread {
     /// The partition is placed otherwise by now: what is confirmed counts where it belongs, and new owners are awaited.
     /// Returns whom to send the record to.
     pub(super) fn move_to(&mut self, view: View<'_>, list: PreferenceList) -> Vec<Target> {
-        let before = std::mem::replace(self, Self::empty(list, self.manner));
+        let before = std::mem::replace(self, Self::empty(view, list, self.manner));
         self.covered = before.covered;
         self.refused = before.refused;
         for (&node, &stands_in_for) in &before.asked {
@@ -204,12 +224,12 @@ impl Spread {
         more
     }
 
-    /// How many have confirmed, in the list that has fewest.
+    /// How many have confirmed, in the list that is furthest from its quorum.
     pub(super) fn reached(&self) -> u8 {
         self.tallies.reached()
     }
 
-    /// How many are wanted of each list.
+    /// How many are wanted of that list.
     pub(super) fn needed(&self) -> u8 {
         self.tallies.needed()
     }
@@ -267,7 +287,8 @@ fn take_a_place(
     manner: Manner,
     targets: &mut [Target],
 ) -> Result<(), Failure> {
-    let refused = Failure::QuorumNotMet { needed: manner.w, reached: 0, uncompared: 0 };
+    let needed = manner.w(view.state(), &list.readers);
+    let refused = Failure::QuorumNotMet { needed, reached: 0, uncompared: 0 };
     // A new owner coordinates only once it is complete, and an old one no more.
     let keeps_nothing = !view.state().may_mint_for_others(manner.me) || !has_heard(view, list);
     let is_barred = list.holders.contains(&manner.me) || keeps_nothing;

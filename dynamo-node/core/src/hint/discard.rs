@@ -50,14 +50,13 @@ impl Discard {
     /// Who has to confirm a record of this row, and how many of them; `None`: too few answer, and it stays.
     pub(super) fn confirmers(&mut self, view: View<'_>, row: &Row) -> Option<(Vec<NodeId>, Tallies)> {
         let (list, state) = (view.preference_list(row), view.state());
-        let needed = state.write_quorum_of(row.bucket()).max(state.quorum.w());
         let answers = |node: &NodeId| *node != self.0.owner && view.members.is_up(*node);
         let others: Vec<NodeId> = list.holders.iter().copied().filter(answers).collect();
-        let mut tallies = Tallies::new(&list.lists, needed, false);
+        let mut tallies = Tallies::new(&list.lists, |list| state.handoff_quorum(list, row.bucket()), false);
         others.iter().for_each(|&node| tallies.await_node(node, node));
         if tallies.verdict() == Verdict::Lost {
             self.0.stays += 1;
-            let few = format!("some keys have fewer than {needed} other replicas reachable");
+            let few = format!("some keys have fewer than {} other replicas reachable", tallies.needed());
             self.0.reason.get_or_insert(few);
             return None;
         }

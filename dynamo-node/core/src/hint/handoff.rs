@@ -223,22 +223,21 @@ impl Handoff {
             });
         }
         let leaves = view.state().is_leaving(cx.me.node);
-        let (lists, targets, needed) = match route(cx, view, row, self.owner) {
+        let (mut tallies, targets) = match route(cx, view, row, self.owner) {
             Route::Stays => return Destined::Stays,
-            Route::Home => (smallvec![smallvec![self.owner]], vec![as_owner(self.owner)], 1),
+            Route::Home => (Tallies::new(&[smallvec![self.owner]], |_| 1, false), vec![as_owner(self.owner)]),
             Route::PresentOwners if cx.config.flaws.forgets_hints_of_leavers => return Destined::Forgotten,
             Route::PresentOwners => {
                 let (state, list) = (view.state(), view.preference_list(row));
-                let needed = state.write_quorum_of(row.bucket()).max(state.quorum.w());
+                let needed = |list: &[NodeId]| state.handoff_quorum(list, row.bucket());
                 let targets = if leaves {
                     takers(view, &list, cx.me.node)
                 } else {
                     list.holders.iter().copied().map(as_owner).collect()
                 };
-                (list.lists, targets, needed)
+                (Tallies::new(&list.lists, needed, false), targets)
             }
         };
-        let mut tallies = Tallies::new(&lists, needed, false);
         for target in &targets {
             tallies.await_node(target.node, target.stands_in_for.unwrap_or(target.node));
         }

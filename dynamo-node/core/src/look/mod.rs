@@ -8,8 +8,9 @@ pub(crate) mod pages;
 use shared::error::Failure;
 use shared::id::NodeId;
 use shared::wire::look::{DrainStatus, Look, NodeStatus, PeerStatus, Seen, StoreStatus, Whoami};
-use shared::wire::plan::Change;
+use shared::wire::plan::{Change, Plan};
 use shared::wire::repair::{Comparison, Reaping, RepairStatus};
+use shared::wire::replication::PlanQuery;
 
 use crate::admin::draft::Surroundings;
 use crate::admin::plan;
@@ -22,7 +23,7 @@ use crate::pending::Pending;
 use crate::reap::Reaper;
 use crate::repair::Repairs;
 use crate::store::Query;
-use crate::time::Instant;
+use crate::time::{Instant, Now};
 use crate::transfer::Transfers;
 use crate::view::View;
 
@@ -62,6 +63,13 @@ pub(crate) fn ask(
     cx.reply(call, Reply::Look(seen));
 }
 
+/// The plan of the staged changes and these.
+pub(crate) fn preview(view: View<'_>, now: Now, query: &PlanQuery) -> Result<Plan, Failure> {
+    let (state, surroundings) = (view.state(), Surroundings::of(view, view.members.me, now));
+    let staged = state.staged.iter().map(|staged| staged.change.clone()).collect();
+    plan::preview(surroundings.ground(state), staged, &query.changes, query.replicas)
+}
+
 fn show(cx: &Context<'_>, view: View<'_>, modules: &Modules<'_>, look: &Look) -> Result<Seen, Failure> {
     let state = view.state();
     let (me, now) = (cx.me.node, cx.now);
@@ -73,14 +81,7 @@ fn show(cx: &Context<'_>, view: View<'_>, modules: &Modules<'_>, look: &Look) ->
         Look::Tokens(()) => Seen::Tokens(state.access_tokens.values().cloned().collect()),
         Look::Ring => Seen::Ring(Box::new(cluster::ring(state))),
         Look::Plan { changes } => {
-            let surroundings = surroundings();
-            let ground = surroundings.ground(state);
-            let mut all = staged();
-            if !changes.is_empty() {
-                plan::check(&ground, &all, changes)?;
-                all.extend(changes.iter().cloned());
-            }
-            Seen::Plan(Box::new(plan::make(&ground, &all)?.plan))
+            Seen::Plan(Box::new(preview(view, now, &PlanQuery::new(changes.clone(), None))?))
         }
         Look::Propose { objective, moves_max } => {
             let surroundings = surroundings();

@@ -162,7 +162,7 @@ impl CaughtUp {
     /// counts at once; one that was filled before it, or not at all, has to be compared first.
     pub(crate) fn moved(
         &mut self,
-        state: &ClusterState,
+        [before, state]: [&ClusterState; 2],
         me: NodeId,
         memory: Option<u64>,
         is_filled: impl Fn(PartitionId) -> bool,
@@ -172,7 +172,10 @@ impl CaughtUp {
         self.waiting.retain(|partition, _| answered.binary_search(partition).is_ok());
         for (&partition, compared) in &mut self.waiting {
             // A former owner gets no writes any more: having been compared with it says nothing.
-            compared.retain(|peer, _| state.placed(partition).readers().contains(peer));
+            let readers = state.placed(partition).readers();
+            // Nor does an owner that stayed in a resize, and may have been compared with before it was filled.
+            let is_resized = before.factor_of(before.placed(partition).readers()) != state.factor_of(readers);
+            compared.retain(|peer, _| readers.contains(peer) && !is_resized);
         }
         for partition in gained(&self.answered, answered.iter().copied()) {
             // If the handover rests on an earlier store, that may have voted as an owner since.
@@ -367,7 +370,8 @@ impl CaughtUp {
     /// least W then hold it, and any N-W of them include one. A node that lost data may have been one of them: W-1
     /// fellows hold it, and it takes one more. It never trusts a single one: that may be an old copy, and not know it.
     fn needed(&self, state: &ClusterState, partition: PartitionId, owners: usize) -> usize {
-        let others_without_it = owners.saturating_sub(usize::from(state.write_quorum_least()));
+        let written = state.write_quorum_least(state.placed(partition).readers());
+        let others_without_it = owners.saturating_sub(usize::from(written));
         let is_lost = self.lost_data || self.lost.contains(&partition);
         let needed = if is_lost { (others_without_it + 1).max(2) } else { others_without_it };
         needed.min(owners.saturating_sub(1))

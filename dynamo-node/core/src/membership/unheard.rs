@@ -62,7 +62,7 @@ impl Unheard {
             for partitions in partitions.chunks(PARTITIONS_MAX) {
                 let op = cx.ids.operation();
                 let roots = partitions.iter().map(|&partition| (partition, 0, 0)).collect();
-                cx.send(owner, Body::Compare(Compare::Roots { op, roots }));
+                cx.send(owner, Body::Compare(Compare::Roots { op, roots, is_fill: false }));
                 self.asked.insert(op, partitions.to_vec());
             }
         }

@@ -104,10 +104,12 @@ impl Node {
         self.members.programs.retain(|node, _| state.members.contains_key(node));
         state.members.keys().chain(state.left.keys()).for_each(|&node| self.actors.meet(node));
         self.members.addresses.entered(state);
-        if before.is_some() {
+        if let Some(before) = &before {
             let transfers = &self.transfers;
             let memory = self.durable_state.submitted().and_then(|kept| kept.memory);
-            self.members.caught_up.moved(state, me, memory, |partition| transfers.is_whole(partition));
+            self.members
+                .caught_up
+                .moved([&before.state, state], me, memory, |partition| transfers.is_whole(partition));
         }
         let edition = state.edition();
         let base = base_of(&declared);

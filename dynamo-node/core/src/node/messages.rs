@@ -6,7 +6,7 @@ use shared::token::PartitionId;
 use super::{Arc, Body, Declared, Effects, Known, Node, Notice, Now, cx, known, progress, view};
 use crate::durable::{Farewell, Kept};
 use crate::input::shard_of_body;
-use crate::message::{Delta, Digest, Envelope, Founding, Progress, Transfer};
+use crate::message::{Compare, Delta, Digest, Envelope, Founding, Progress, Transfer};
 use crate::metadata::{acceptor, gossip, memory};
 use crate::pending::{AfterSync, Origin};
 use crate::state::consensus::Consensus;
@@ -170,10 +170,11 @@ impl Node {
             }
             Body::Compare(said) => {
                 let (transfers, me) = (&self.transfers, self.me.node);
+                let is_fill = matches!(said, Compare::Roots { is_fill: true, .. });
                 let has_whole_copy = |partition| {
                     // A new owner relies on its sources for votes too (rule P17).
                     let lacks_votes = view.members.caught_up.voting.lacks_votes_in(partition)
-                        && view.state().placed(partition).is_filling(from);
+                        && (is_fill || view.state().placed(partition).is_filling(from));
                     !lacks_votes && transfers.has_whole_copy(view.state(), me, partition)
                 };
                 let equal = self.anti_entropy.hear(&mut cx, view, from, said, has_whole_copy);

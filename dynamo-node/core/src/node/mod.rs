@@ -19,6 +19,8 @@ use shared::id::{Boot, NodeId};
 use shared::wire::admin::{Admin, Done};
 use shared::wire::control::Received;
 use shared::wire::look::Counters;
+use shared::wire::plan::Plan;
+use shared::wire::replication::PlanQuery;
 
 use crate::admin::bootstrap::Bootstrap;
 use crate::admin::proposals::{Proposals, base_of};
@@ -231,6 +233,11 @@ impl Node {
     /// The cluster metadata in force here; `None`: the node waits for one.
     pub fn declared(&self) -> Option<&Arc<Declared>> {
         self.declared.as_ref()
+    }
+
+    /// What committing would do if these changes were staged too; `None` without cluster metadata.
+    pub fn plan(&self, now: Now, query: &PlanQuery) -> Option<Result<Plan, Failure>> {
+        Some(look::preview(view!(self)?, now, query))
     }
 
     /// The wall clock that requests go by: this node's, unless most members disagree with it (rule P5).

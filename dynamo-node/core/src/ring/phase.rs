@@ -25,6 +25,8 @@ pub struct Placed<'a> {
     pub phase: Phase,
     /// The version in which all this last changed. Requests carry it; an older one is refused.
     pub epoch: u64,
+    /// Whether the two lists have different replication factors.
+    pub resizes: bool,
 }
 
 impl<'a> Placed<'a> {
@@ -61,5 +63,12 @@ impl<'a> Placed<'a> {
     /// Whether a node is on the new list only, and not complete yet.
     pub fn is_filling(&self, node: NodeId) -> bool {
         self.phase == Phase::Joint && self.is_holder(node) && !self.current.contains(&node)
+    }
+
+    /// Whether the handover waits for a node to repair from the old owners. In a resize that includes owners that stay.
+    pub fn must_fill(&self, node: NodeId) -> bool {
+        self.phase == Phase::Joint
+            && self.next.is_some_and(|next| next.contains(&node))
+            && (self.resizes || !self.current.contains(&node))
     }
 }

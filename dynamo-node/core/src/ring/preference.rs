@@ -103,7 +103,7 @@ mod tests {
     fn absent_owners_are_stood_in_for_by_the_next_nodes_clockwise_beyond_the_end_of_the_ring() {
         let ring = ring(&[&[4, 1, 2], &[5, 4, 1], &[1, 2, 3]]);
         let current = ring.owners(PartitionId(2));
-        let placed = Placed { current, next: None, phase: Phase::Old, epoch: 1 };
+        let placed = Placed { current, next: None, phase: Phase::Old, epoch: 1, resizes: false };
         let list = PreferenceList::of(&placed, PartitionId(2), 5);
         let absent = [NodeId(1), NodeId(2), NodeId(4)];
         let reaches = |node: NodeId| !absent.contains(&node);

@@ -6,7 +6,8 @@
 
 pub mod consensus;
 pub mod packed;
-mod quorums;
+pub mod quorums;
+pub mod replication;
 pub mod transition;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,6 +31,7 @@ use crate::ring::Ring;
 use crate::ring::phase::Placed;
 use crate::ring::placement::Candidate;
 use crate::version::context::Secret;
+use replication::Replication;
 use transition::{Moving, Transition};
 
 /// Where a member stands, as declared (Dynamo §4.8.1). Who waits is no member yet, and who left is none any more.
@@ -106,7 +108,7 @@ pub struct ClusterState {
     pub ring_version: u64,
     /// The version in which a partition's placement last changed; of those that ever moved.
     pub epochs: BTreeMap<PartitionId, u64>,
-    /// N, and the cluster's R and W.
+    /// N, and the cluster's R and W. While N changes, a partition's are [`Self::quorum_of`] its list.
     pub quorum: Quorum,
     /// Whether only owners count unless a bucket or a request says otherwise.
     pub strict: bool,
@@ -150,6 +152,9 @@ pub struct ClusterState {
     /// Token options that differ from the default.
     #[serde(with = "DemandSince::<3>")]
     pub token_options: BTreeMap<Name, TokenOptions>,
+    /// Changes of the replication factor.
+    #[serde(with = "DemandSince::<3>")]
+    pub replication: Replication,
 }
 
 /// How many ended operations the document keeps: enough to look back at a busy week, and few bytes.
@@ -226,6 +231,7 @@ impl From<First> for ClusterState {
             tuning: Tuning::default(),
             bucket_options: BTreeMap::new(),
             token_options: BTreeMap::new(),
+            replication: Replication::default(),
             retired: BTreeMap::new(),
             staged: Vec::new(),
             staged_ever: 0,
@@ -331,9 +337,10 @@ impl ClusterState {
         let (current, epoch) = (self.ring.owners(partition), epoch.copied().unwrap_or(1));
         match moving {
             Some(moving) if moving.phase != Phase::Old => {
-                Placed { current, next: Some(&moving.next), phase: moving.phase, epoch }
+                let resizes = self.is_resize(current, &moving.next);
+                Placed { current, next: Some(&moving.next), phase: moving.phase, epoch, resizes }
             }
-            _ => Placed { current, next: None, phase: Phase::Old, epoch },
+            _ => Placed { current, next: None, phase: Phase::Old, epoch, resizes: false },
         }
     }
 

@@ -76,6 +76,8 @@ pub struct Undertaking {
     pub target: BTreeMap<NodeId, Member>,
     /// The ring as it is to be.
     pub ring: Ring,
+    /// The replication factor as it is to be.
+    pub replicas: u8,
     /// How many replicas get a new place.
     pub replicas_moved: u32,
     /// Whether the operator accepts that writes which only lost members hold are gone.
@@ -114,12 +116,13 @@ pub enum Remainder {
 impl ClusterState {
     /// How many old owners of a partition must have stored its phase before the next may be used.
     pub fn fence_of(&self, placed: &Placed<'_>) -> usize {
-        self.or_what_is_left(placed, self.fence(placed.current.len()), self.accepts_loss())
+        self.or_what_is_left(placed, self.fence(placed.current), self.accepts_loss())
     }
 
     /// How many old owners a new one must have compared itself with, to hold everything that W of them have.
     pub fn sources_of(&self, placed: &Placed<'_>) -> usize {
-        let enough = (placed.current.len() + 1).saturating_sub(usize::from(self.write_quorum_least())).max(1);
+        let written = usize::from(self.write_quorum_least(placed.current));
+        let enough = (placed.current.len() + 1).saturating_sub(written).max(1);
         self.or_what_is_left(placed, enough, self.accepts_loss())
     }
 
@@ -170,6 +173,7 @@ impl ClusterState {
             }
         }
         self.staged.clear();
+        self.begin_resize(what.operation, what.replicas);
         self.ring_version = self.version;
         self.remember(RingChange {
             ring_version: self.version,
@@ -263,7 +267,7 @@ impl ClusterState {
         {
             let placed = self.placed_by(partition, self.epochs.get(&partition), Some(moving));
             let behind_it = placed.current.iter().filter(|&&node| (facts.version_of)(node) >= placed.epoch);
-            let fence = self.fence(placed.current.len());
+            let fence = self.fence(placed.current);
             let fence = self.or_what_is_left(&placed, fence, transition.accepts_loss);
             if behind_it.count() >= fence {
                 settled.push(partition);
@@ -292,7 +296,9 @@ impl ClusterState {
         let mut steps = false;
         for (&partition, moving) in &mut transition.moves {
             let current = self.ring.owners(partition);
-            let is_whole = |node: &NodeId| current.contains(node) || (facts.is_filled)(partition, *node);
+            let resizes = self.is_resize(current, &moving.next);
+            let is_whole =
+                |node: &NodeId| (current.contains(node) && !resizes) || (facts.is_filled)(partition, *node);
             if moving.phase == Phase::Joint && moving.next.iter().all(is_whole) {
                 moving.phase = Phase::Handover;
                 self.epochs.insert(partition, self.version);
@@ -306,10 +312,14 @@ impl ClusterState {
     /// down: then it stays where it is as well.
     fn turn_back(&mut self, transition: &mut Transition, facts: &Facts<'_>) -> bool {
         let mut steps = false;
-        let ring = &self.ring;
         transition.settled.retain(|&partition, first| {
-            let has = |node: &NodeId| ring.owners(partition).contains(node);
-            let can_go_back = first.iter().all(|node| has(node) || !(facts.is_down)(*node));
+            let (owners, is_up) = (self.ring.owners(partition), |node: &NodeId| !(facts.is_down)(*node));
+            let can_go_back = if self.is_resize(owners, first) {
+                first.iter().all(is_up)
+                    && owners.iter().filter(|node| is_up(node)).count() >= self.fence(owners)
+            } else {
+                first.iter().all(|node| owners.contains(node) || is_up(node))
+            };
             steps |= !can_go_back;
             can_go_back
         });
@@ -398,6 +408,7 @@ impl ClusterState {
             if transition.is_cancelled { OperationState::Cancelled } else { OperationState::Done };
         self.operations.insert(0, operation);
         self.operations.truncate(OPERATIONS_KEPT);
+        self.end_resize(transition.operation, transition.is_cancelled);
     }
 
     /// An operation was taken back: it changed the ring only where partitions stay with their new owners, or where somebody who came

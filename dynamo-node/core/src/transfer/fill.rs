@@ -2,7 +2,7 @@
 //!
 //! New writes arrive directly. Earlier ones are pulled from the old owners, once enough of those are fenced,
 //! that is, reject requests of the old phase. Only fenced sources count, because any other could still accept
-//! a write that bypasses the new owner.
+//! a write that bypasses the new owner. When the replication factor changes, owners that stay do the same.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,6 +11,7 @@ use shared::token::PartitionId;
 use shared::wire::operation::TransferStage;
 
 use crate::comparison::{Course, Purpose, Want};
+use crate::message::Standing;
 use crate::ring::phase::Placed;
 use crate::time::Instant;
 use crate::view::View;
@@ -38,11 +39,13 @@ pub(super) struct Fill {
 
 /// What a fill goes by.
 #[derive(Debug, Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "most are flaws for the simulator")]
 pub(super) struct Rules {
     pub(super) now: Instant,
     pub(super) is_paused: bool,
     pub(super) fills_nothing: bool,
     pub(super) skips_fence: bool,
+    pub(super) stayers_skip_filling: bool,
 }
 
 impl Fill {
@@ -100,7 +103,9 @@ impl Fill {
             self.turn(TransferStage::Fencing, now);
             return None;
         }
-        let is_source = |node: &&NodeId| !state.is_lost(**node) && view.members.is_not_down(**node);
+        let (me, caught_up) = (view.members.me, &view.members.caught_up);
+        let is_source =
+            |node: &&NodeId| **node != me && !state.is_lost(**node) && view.members.is_not_down(**node);
         let mut sources: Vec<NodeId> = placed.current.iter().filter(is_source).copied().collect();
         // The first one sends nearly everything, so they take turns at being first.
         sources.sort();
@@ -111,9 +116,17 @@ impl Fill {
             !self.compared.contains(source) || (is_fenced(*source) && !self.fenced.contains(source))
         };
         let lacking: Vec<NodeId> = sources.iter().copied().filter(is_lacking).collect();
-        let counted = self.compared.intersection(&self.fenced).count();
+        // An owner that stays is a fenced source itself, unless it has lost data or votes.
+        let stays = placed.current.contains(&me);
+        let is_intact = caught_up.standing(partition) != Standing::LostData
+            && !caught_up.voting.lacks_votes_in(partition);
+        let own = usize::from(stays && is_intact);
+        let counted = self.compared.intersection(&self.fenced).count() + own;
         let enough = state.sources_of(placed);
-        if (lacking.is_empty() && counted >= enough) || rules.fills_nothing {
+        if (lacking.is_empty() && counted >= enough)
+            || rules.fills_nothing
+            || (stays && rules.stayers_skip_filling)
+        {
             self.is_whole = true;
             self.source = None;
             self.turn(TransferStage::Filled, now);
@@ -123,7 +136,7 @@ impl Fill {
             let reason = format!(
                 "only {} of the {enough} required source replicas are reachable and have stored the \
                  new ring",
-                sources.len().min(counted)
+                (sources.len() + own).min(counted)
             );
             self.turn(TransferStage::Stalled { reason }, now);
             return None;

@@ -101,12 +101,12 @@ impl Transfers {
         let now = cx.now.monotonic;
         self.fills.retain(|&partition, fill| {
             let placed = state.placed(partition);
-            placed.is_filling(me) && placed.epoch == fill.epoch
+            placed.must_fill(me) && placed.epoch == fill.epoch
         });
         self.copies.retain(|&partition, _| !state.placed(partition).is_holder(me));
         let mut before = before.into_iter().flat_map(ClusterState::all_placed);
         for (partition, placed) in state.all_placed() {
-            if placed.is_filling(me) {
+            if placed.must_fill(me) {
                 self.fills.entry(partition).or_insert_with(|| Fill::new(placed.epoch, now));
             }
             let was_holder = before.next().is_some_and(|(_, before)| before.is_holder(me));
@@ -318,6 +318,7 @@ impl Transfers {
             is_paused: state.limits.is_paused,
             fills_nothing: cx.config.flaws.fills_nothing,
             skips_fence: cx.config.flaws.skips_fence,
+            stayers_skip_filling: cx.config.flaws.stayers_skip_filling,
         };
         let mut at_once = cx.config.fills_at_once;
         let mut wants = Vec::new();

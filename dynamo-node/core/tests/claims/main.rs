@@ -20,6 +20,7 @@ mod pages;
 mod paper;
 mod pauses;
 mod reaping;
+mod replicas;
 mod ring;
 mod scan;
 mod standing_in;

@@ -38,7 +38,7 @@ fn transfer(ground: &Ground<'_>) -> Option<Blocker> {
 }
 
 fn replicas(ground: &Ground<'_>, draft: &Draft<'_>) -> Option<Blocker> {
-    let (n, before, after) = (ground.quorum.n(), ground.members.len(), draft.members.len());
+    let (n, before, after) = (draft.quorum.n(), ground.members.len(), draft.members.len());
     (after < usize::from(n) && after < before).then(|| {
         of_cluster(
             "replicas",
@@ -54,11 +54,10 @@ fn replicas(ground: &Ground<'_>, draft: &Draft<'_>) -> Option<Blocker> {
 
 /// Writes that were acknowledged by W owners are met by any N-min(R,W)+1 of them; by fewer, perhaps not.
 fn sources(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow) -> Option<Blocker> {
-    let least = usize::from(ground.quorum_least);
     let is_gone = |node: &NodeId| draft.lost.contains(node) || !ground.is_not_down(*node);
     let lacking = |before: &[NodeId]| {
         let left = before.iter().filter(|node| !is_gone(node)).count();
-        left < (before.len() + 1).saturating_sub(least).max(1)
+        left < (before.len() + 1).saturating_sub(usize::from(ground.rules(before).quorum_least)).max(1)
     };
     let short: Vec<_> = flow.moves.iter().filter(|moved| lacking(&moved.before)).collect();
     let owners = short.iter().flat_map(|moved| &moved.before);
@@ -91,7 +90,9 @@ fn alive(ground: &Ground<'_>, draft: &Draft<'_>, node: NodeId) -> Option<Blocker
 fn unreachable(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow, node: NodeId) -> Option<Blocker> {
     let tally = flow.of(node);
     let joins = draft.joining.contains(&node);
-    let takes_part = joins || draft.leaving.contains(&node) || tally.taken + tally.given > 0;
+    let refills =
+        || flow.moves.iter().any(|moved| draft.resizes(&moved.before) && moved.after.contains(&node));
+    let takes_part = joins || draft.leaving.contains(&node) || tally.taken + tally.given > 0 || refills();
     if draft.lost.contains(&node) || !takes_part {
         return None;
     }

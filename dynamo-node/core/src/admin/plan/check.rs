@@ -2,6 +2,7 @@
 
 use shared::error::Failure;
 use shared::id::Name;
+use shared::quorum::Quorum;
 use shared::wire::look::Liveness;
 use shared::wire::plan::Change;
 
@@ -11,17 +12,49 @@ use super::rejection::{Rejection, WAYS_TO_LEAVE};
 
 const UNDONE: &str = "nothing was staged";
 
+/// [`check`] with a new replication factor, which takes the place of the staged one in `ground`.
+pub(crate) fn check_with(
+    ground: &mut Ground<'_>,
+    staged: &[Change],
+    new: &[Change],
+    replicas: Option<u8>,
+) -> Result<(), Failure> {
+    if let Some(n) = replicas {
+        check_replicas(ground, n).map_err(|rejection| rejection.into_failure(UNDONE))?;
+        ground.replicas = replicas;
+    }
+    check(ground, staged, new)
+}
+
+fn check_replicas(ground: &Ground<'_>, n: u8) -> Result<(), Rejection> {
+    if ground.quorum.resized(n).is_err() {
+        return Err(Rejection::refused(
+            format!("invalid replication factor {n}: must be between 1 and {}", Quorum::N_MAX),
+            "3 suits most clusters",
+        ));
+    }
+    let is_uniform = ground.lists.values().all(|rules| rules.n == n);
+    if n == ground.quorum.n() && is_uniform && ground.moving.is_none() {
+        let hint = ground.replicas.map_or_else(
+            || "specify a different one".to_owned(),
+            |staged| format!("to withdraw the staged change to {staged}, use `plan clear`"),
+        );
+        return Err(Rejection::conflict(format!("the replication factor is already {n}"), hint));
+    }
+    Ok(())
+}
+
 /// May these be staged on top of what is staged? Nothing is staged by halves.
 ///
 /// # Errors
 /// [`Failure::Conflict`] where they do not fit what is there, [`Failure::Refused`] where they are not allowed.
-pub(crate) fn check(ground: &Ground<'_>, staged: &[Change], new: &[Change]) -> Result<(), Failure> {
+pub(super) fn check(ground: &Ground<'_>, staged: &[Change], new: &[Change]) -> Result<(), Failure> {
     Draft::of(ground, staged.iter()).map_err(|rejection| {
         rejection
             .into_failure("an earlier staged change is no longer valid, so nothing was staged on top of it")
     })?;
     Draft::of(ground, staged.iter().chain(new))
-        .and_then(Draft::with_enough_members)
+        .and_then(Draft::validated)
         .map_err(|rejection| rejection.into_failure(UNDONE))?;
     new.iter()
         .try_for_each(|change| check_liveness(ground, change))

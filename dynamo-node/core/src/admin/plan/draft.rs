@@ -5,10 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 use shared::id::{Name, NodeId};
+use shared::quorum::Quorum;
 use shared::wire::plan::Change;
 
 use super::ground::{Ground, Newcomer};
 use super::rejection::{Rejection, WAYS_TO_LEAVE};
+use crate::admin::replicas::unsuited;
 use crate::ring::Ring;
 use crate::ring::placement::Candidate;
 use crate::state::{Member, Status};
@@ -25,12 +27,15 @@ pub(super) enum Step {
     Remove { node: NodeId },
     Weight { node: NodeId, weight: u32 },
     Zone { node: NodeId, zone: Name },
+    Replicas(u8),
 }
 
 /// What the members are to become.
 #[derive(Debug, Clone)]
 pub(super) struct Draft<'a> {
     ground: &'a Ground<'a>,
+    /// N, R and W when all is done.
+    pub(super) quorum: Quorum,
     /// The members when all is done.
     pub(super) members: BTreeMap<NodeId, Member>,
     /// Who becomes a member, successors included.
@@ -55,12 +60,13 @@ impl<'a> Draft<'a> {
     ) -> Result<Self, Rejection> {
         let mut draft = Self {
             ground,
+            quorum: ground.replicas.and_then(|n| ground.quorum.resized(n).ok()).unwrap_or(ground.quorum),
             members: ground.members.clone(),
             joining: BTreeSet::new(),
             leaving: BTreeSet::new(),
             lost: BTreeSet::new(),
             heirs: BTreeMap::new(),
-            steps: BTreeSet::new(),
+            steps: ground.replicas.map(Step::Replicas).into_iter().collect(),
             said: BTreeMap::new(),
             zones: zones(ground, changes.clone()),
         };
@@ -70,9 +76,43 @@ impl<'a> Draft<'a> {
         Ok(draft)
     }
 
-    /// Refuses what leaves fewer members than a quorum: no operator can insist on that, since nothing would be served.
-    pub(super) fn with_enough_members(self) -> Result<Self, Rejection> {
-        let quorum = self.ground.quorum;
+    /// Refuses the results that no operator can insist on.
+    pub(super) fn validated(self) -> Result<Self, Rejection> {
+        self.with_valid_replicas()?.with_enough_members()
+    }
+
+    /// Whether a partition with this list gets another replication factor.
+    pub(super) fn resizes(&self, before: &[NodeId]) -> bool {
+        self.ground.rules(before).n != self.quorum.n()
+    }
+
+    fn with_valid_replicas(self) -> Result<Self, Rejection> {
+        let (ground, n, members) = (self.ground, self.quorum.n(), self.members.len());
+        if n == ground.quorum.n() {
+            return Ok(self);
+        }
+        if members < usize::from(n) {
+            return Err(Rejection::refused(
+                format!("replication factor {n} needs {n} members, and there would be {members}"),
+                "stage `node join` for more nodes first",
+            ));
+        }
+        match unsuited(ground.buckets, ground.quorum, self.quorum) {
+            Some((bucket, why)) => Err(Rejection::refused(
+                why,
+                format!(
+                    "run `bucket set {} --r default --w default` to follow the cluster's R and W, or choose values that \
+                     suit both factors",
+                    bucket.name
+                ),
+            )),
+            None => Ok(self),
+        }
+    }
+
+    /// Nothing would be served with fewer members than a quorum.
+    fn with_enough_members(self) -> Result<Self, Rejection> {
+        let quorum = self.quorum;
         let least = usize::from(quorum.r().max(quorum.w()));
         if self.members.len() >= least {
             return Ok(self);

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use shared::id::{ClusterId, Name, NodeId, OperationId};
+use shared::id::{BucketId, ClusterId, Name, NodeId, OperationId};
+use shared::map::Bucket;
 use shared::quorum::Quorum;
 use shared::wire::cluster::TransferLimits;
 use shared::wire::look::Liveness;
@@ -21,8 +22,12 @@ pub(crate) struct Ground<'a> {
     pub(crate) ring_version: u64,
     /// N, R and W.
     pub(crate) quorum: Quorum,
-    /// The least R or W that anything is promised for, over all buckets.
-    pub(crate) quorum_least: u8,
+    /// The staged replication factor.
+    pub(crate) replicas: Option<u8>,
+    /// For each length of the ring's lists.
+    pub(crate) lists: BTreeMap<usize, ListRules>,
+    /// Every bucket.
+    pub(crate) buckets: &'a BTreeMap<BucketId, Bucket>,
     /// Who holds what now.
     pub(crate) ring: &'a Ring,
     /// Every member.
@@ -37,6 +42,15 @@ pub(crate) struct Ground<'a> {
     pub(crate) limits: TransferLimits,
     /// The operation that is under way.
     pub(crate) moving: Option<OperationId>,
+}
+
+/// The quorums of replica lists of one length.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct ListRules {
+    /// Their replication factor.
+    pub(crate) n: u8,
+    /// The least R or W that anything is promised for, over all buckets.
+    pub(crate) quorum_least: u8,
 }
 
 /// A node that waits to be admitted, as it describes itself.
@@ -60,6 +74,11 @@ pub(crate) struct Observed {
 }
 
 impl Ground<'_> {
+    /// The quorums of one of the ring's lists.
+    pub(super) fn rules(&self, list: &[NodeId]) -> ListRules {
+        self.lists.get(&list.len()).copied().unwrap_or(ListRules { n: self.quorum.n(), quorum_least: 1 })
+    }
+
     /// How a node is seen. One that waits was heard of lately, whoever heard it; a member that was not heard yet is suspect.
     pub(super) fn liveness(&self, node: NodeId) -> Liveness {
         let unheard = if self.waiting.contains_key(&node) { Liveness::Up } else { Liveness::Suspect };

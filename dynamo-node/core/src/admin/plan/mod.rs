@@ -1,6 +1,6 @@
 //! Previews staged ring changes (Dynamo §4.9).
 //!
-//! These are pure functions of a [`Ground`]: [`check()`] validates changes, [`make`] computes their plan, and
+//! These are pure functions of a [`Ground`]: [`check_with`] validates changes, [`make`] computes their plan, and
 //! [`propose()`] suggests alternatives. Local observations affect only estimates and blockers, so every node
 //! computes the same ring and plan id (invariant M2).
 
@@ -14,12 +14,13 @@ mod rejection;
 mod survey;
 mod warnings;
 mod weights;
+mod zone_loss;
 
 #[cfg(test)]
 mod tests;
 
-pub(crate) use check::check;
-pub(crate) use ground::{Ground, Newcomer, Observed};
+pub(crate) use check::check_with;
+pub(crate) use ground::{Ground, ListRules, Newcomer, Observed};
 pub(crate) use propose::propose;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -58,10 +59,10 @@ pub(crate) struct Target {
 /// [`Failure::Conflict`] or [`Failure::Refused`] where they do not fit what is declared (any more).
 pub(crate) fn make(ground: &Ground<'_>, changes: &[Change]) -> Result<Target, Failure> {
     let draft = Draft::of(ground, changes.iter())
-        .and_then(Draft::with_enough_members)
+        .and_then(Draft::validated)
         .map_err(|rejection| rejection.into_failure("nothing was planned"))?;
     let candidates = draft.candidates();
-    let n = survey::replicas(ground, candidates.len());
+    let n = survey::replicas(draft.quorum, candidates.len());
     let placement = rearrange(&draft.inherited(), &candidates, n)
         .map_err(|none| Failure::Refused { reason: format!("{none}: nothing was planned") })?;
     let plan = plan(ground, changes, &draft, &placement);
@@ -69,8 +70,22 @@ pub(crate) fn make(ground: &Ground<'_>, changes: &[Change]) -> Result<Target, Fa
     Ok(Target { members, joining, leaving, lost, ring: placement.ring, plan })
 }
 
+/// The plan of further changes on top of the staged ones.
+pub(crate) fn preview(
+    mut ground: Ground<'_>,
+    mut staged: Vec<Change>,
+    changes: &[Change],
+    replicas: Option<u8>,
+) -> Result<Plan, Failure> {
+    if !changes.is_empty() || replicas.is_some() {
+        check_with(&mut ground, &staged, changes, replicas)?;
+        staged.extend_from_slice(changes);
+    }
+    Ok(make(&ground, &staged)?.plan)
+}
+
 fn plan(ground: &Ground<'_>, changes: &[Change], draft: &Draft<'_>, placement: &Placement) -> Plan {
-    let (after, n) = (&placement.ring, ground.quorum.n());
+    let (after, n) = (&placement.ring, draft.quorum.n());
     let flow = Flow::between(ground, draft, after);
     let (live_replicas_least, live_replicas_examples) = survey::live_replicas_least(ground, draft, after);
     Plan {
@@ -85,12 +100,12 @@ fn plan(ground: &Ground<'_>, changes: &[Change], draft: &Draft<'_>, placement: &
         time_ms: flow.time_ms(ground.limits.bytes_per_second),
         live_replicas_least,
         live_replicas_examples,
-        zoned_before: survey::zoned(ground.ring, ground.members, n),
+        zoned_before: survey::zoned(ground.ring, ground.members, ground.quorum.n()),
         zoned_after: survey::zoned(after, &draft.members, n),
         skew_before_permille: survey::skew_permille(ground.ring, &survey::ideals_before(ground)),
         skew_after_permille: survey::skew_permille(after, &placement.ideal_millireplicas),
         blockers: blockers::blockers(ground, draft, &flow),
-        warnings: warnings::warnings(ground, draft, &flow),
+        warnings: warnings::warnings(ground, draft, &flow, after),
         moves: flow.moves,
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use shared::id::{Name, NodeId};
+use shared::quorum::Quorum;
 use shared::token::PartitionId;
 
 use super::draft::{Draft, candidates};
@@ -62,11 +63,11 @@ pub(super) fn skew_permille(ring: &Ring, ideal_millireplicas: &BTreeMap<NodeId, 
 /// The shares that the weights give the members as they are, in thousandths of a replica.
 pub(super) fn ideals_before(ground: &Ground<'_>) -> BTreeMap<NodeId, u64> {
     let candidates = candidates(ground.members);
-    let n = replicas(ground, candidates.len());
+    let n = replicas(ground.quorum, candidates.len());
     ideal_millireplicas(ground.ring, &candidates, n).unwrap_or_default()
 }
 
 /// How many replicas each partition can have among so many nodes: N, unless there are fewer.
-pub(super) fn replicas(ground: &Ground<'_>, nodes: usize) -> u8 {
-    u8::try_from(nodes).unwrap_or(u8::MAX).min(ground.quorum.n())
+pub(super) fn replicas(quorum: Quorum, nodes: usize) -> u8 {
+    u8::try_from(nodes).unwrap_or(u8::MAX).min(quorum.n())
 }

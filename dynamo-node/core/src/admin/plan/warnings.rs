@@ -8,25 +8,44 @@ use super::draft::Draft;
 use super::estimate::Flow;
 use super::ground::Ground;
 use super::survey::zone_count;
+use super::zone_loss;
+use crate::ring::Ring;
 
 /// All of them, the gravest first.
-pub(super) fn warnings(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow) -> Vec<String> {
-    let whole =
-        [few_replicas(ground, draft), few_zones(ground, draft), paused(ground, flow), nothing(draft, flow)];
+pub(super) fn warnings(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow, after: &Ring) -> Vec<String> {
+    let replicas = [resize(ground, draft), few_replicas(draft), few_zones(ground, draft)];
+    let rest = [paused(ground, flow), nothing(draft, flow)];
+    let whole = replicas
+        .into_iter()
+        .flatten()
+        .chain(zone_loss::warnings(draft, after))
+        .chain(rest.into_iter().flatten());
     let heirs = draft.heirs.iter().filter_map(|(&lost, &heir)| other_zone(ground, lost, heir));
     let zones = new_zones(ground, draft);
-    whole.into_iter().flatten().chain(heirs).chain(zones).chain(unknown_sizes(ground, flow)).collect()
+    whole.chain(heirs).chain(zones).chain(unknown_sizes(ground, flow)).collect()
 }
 
-fn few_replicas(ground: &Ground<'_>, draft: &Draft<'_>) -> Option<String> {
-    let (n, nodes) = (ground.quorum.n(), draft.members.len());
+/// Older tools have no other way to show it.
+fn resize(ground: &Ground<'_>, draft: &Draft<'_>) -> Option<String> {
+    let (before, after) = (ground.quorum, draft.quorum);
+    if before.n() != after.n() {
+        let (from, to, r, w) = (before.n(), after.n(), after.r(), after.w());
+        return Some(format!("the replication factor changes from {from} to {to}, with R={r} and W={w}"));
+    }
+    let resized = ground.ring.lists().iter().filter(|list| draft.resizes(list)).count();
+    (resized > 0 && ground.moving.is_none())
+        .then(|| format!("{resized} partitions return to replication factor {}", after.n()))
+}
+
+fn few_replicas(draft: &Draft<'_>) -> Option<String> {
+    let (n, nodes) = (draft.quorum.n(), draft.members.len());
     (nodes < usize::from(n)).then(|| {
         format!("every partition will be under-replicated ({nodes} of {n} replicas): add more nodes")
     })
 }
 
 fn few_zones(ground: &Ground<'_>, draft: &Draft<'_>) -> Option<String> {
-    let (n, before, zones) = (ground.quorum.n(), zone_count(ground.members), zone_count(&draft.members));
+    let (n, before, zones) = (draft.quorum.n(), zone_count(ground.members), zone_count(&draft.members));
     let fewer = if zones < before { format!("{zones}, down from {before}") } else { zones.to_string() };
     (zones < usize::from(n) && draft.members.len() >= usize::from(n))
         .then(|| format!("too few zones ({fewer}) for replication factor {n}: replicas will share a zone"))

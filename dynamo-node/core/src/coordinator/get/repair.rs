@@ -17,13 +17,13 @@ use crate::view::View;
 impl Get {
     /// Whether the merge lacks nothing acknowledged: of any W owners that hold a write, the one that cannot read its own
     /// left out, at least one is among N-W+1 others.
-    fn lacks_nothing(&self) -> bool {
-        self.witnesses.len() > self.owners_without_a_write()
+    fn lacks_nothing(&self, view: View<'_>) -> bool {
+        self.witnesses.len() > self.owners_without_a_write(view)
     }
 
     /// The same where a record is damaged that was kept for an owner: that may be one of those that have answered, and counts for nothing.
-    fn lacks_nothing_kept(&self) -> bool {
-        self.witnesses.len() > self.owners_without_a_write() + 1
+    fn lacks_nothing_kept(&self, view: View<'_>) -> bool {
+        self.witnesses.len() > self.owners_without_a_write(view) + 1
     }
 
     /// Whether the merge also restores this node's votes (rule P17). Any owner may be counting one, so all must have been read
@@ -35,14 +35,17 @@ impl Get {
                 && view.version_of(*owner) >= self.list.epoch
         };
         let owners = || self.list.readers.iter().filter(|&&owner| !state.is_lost(owner));
-        let needed = usize::from(state.quorum.n() - state.key_majority()) + 1;
+        let needed = usize::from(state.factor_of(&self.list.readers).div_ceil(2));
         self.is_for_repair
             && owners().all(is_read)
             && (merged.votes.is_none() || self.witnesses.len() >= needed)
     }
 
-    fn owners_without_a_write(&self) -> usize {
-        usize::from(self.settings.quorum.n() - self.write_quorum)
+    /// Acknowledged writes have reached the cluster's W, or the bucket's if that is less.
+    fn owners_without_a_write(&self, view: View<'_>) -> usize {
+        let (state, owners) = (view.state(), &self.list.readers);
+        let quorum = state.quorum_of(owners);
+        usize::from(quorum.n() - quorum.w().min(state.bucket_quorum(owners, self.row.bucket()).w()))
     }
 
     /// Dynamo §5, read repair: owners that answered with less are sent the merge of everything that was answered.
@@ -56,7 +59,7 @@ impl Get {
         let me = cx.me.node;
         for &owner in &self.list.readers {
             let is_stale = self.answers.get(&owner).is_some_and(|answer| *answer != newest);
-            let refills = self.unreadable.contains(&owner) && self.lacks_nothing();
+            let refills = self.unreadable.contains(&owner) && self.lacks_nothing(view);
             // The partition may have been given up here while the last answers were awaited: what is taken in now would lie about for
             // good, and come back with the partition.
             let is_given_up = owner == me && !view.is_holder(&self.row, me);
@@ -91,7 +94,7 @@ impl Get {
                 cx.send(owner, Body::Replicate(replicate));
             }
         }
-        if self.is_for_repair && self.lacks_nothing_kept() {
+        if self.is_for_repair && self.lacks_nothing_kept(view) {
             let refill = OpKind::RefillHints { record: merged, stamped };
             cx.lane(view.synced(self.row.clone(), refill), Pending::Nobody);
         }

@@ -21,6 +21,7 @@ use super::settings::{Own, Settings};
 use super::{Charge, Event, Step};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
+use crate::state::quorums::Quorums;
 use crate::store::TokenRange;
 use crate::time::Instant;
 use crate::view::View;
@@ -47,7 +48,8 @@ pub(super) struct Scan {
     caller: Caller,
     page: Page,
     round: Round,
-    r: u8,
+    /// The distinct ones of its buckets.
+    quorums: Vec<Quorums>,
     /// So many members may stay unheard without hiding an acknowledged write.
     spare: usize,
     /// A forwarded `Keys` reads only this node's store. It may come from another scan, which must not start a third.
@@ -80,18 +82,26 @@ impl Scan {
         let (Charge { caller, deadline, reader, .. }, state, now) = (charge, view.state(), cx.now.monotonic);
         let page = Page::new(state.partitions, verb)?;
         legacy::check(cx, view, page.form)?;
-        let (mut r, mut spare) = (1, usize::MAX);
+        let own = Own { r: page.rest.r, ..Own::default() };
+        let (mut quorums, mut spare) = (Vec::new(), usize::MAX);
         for &bucket in &page.filter.buckets {
-            let quorum = Settings::of(state, bucket, Own { r: page.rest.r, ..Own::default() })?.quorum;
-            r = r.max(quorum.r());
-            spare = spare.min(usize::from((quorum.w() - 1).max(quorum.n() - quorum.r())));
+            let of_bucket = Settings::of(state, bucket, own)?.quorums;
+            for quorum in state.factors().map(|n| of_bucket.at(n)) {
+                spare = spare.min(usize::from((quorum.w() - 1).max(quorum.n() - quorum.r())));
+            }
+            if !quorums.contains(&of_bucket) {
+                quorums.push(of_bucket);
+            }
         }
         let is_local = page.form == Form::Keys && matches!(caller, Caller::Node(..));
-        let has_fallbacks = state.members.len() > usize::from(state.quorum.n()) || !state.left.is_empty();
+        // Hints may date from a time of more members or fewer replicas.
+        let has_fallbacks = state.members.len() > usize::from(state.quorum.n())
+            || !state.left.is_empty()
+            || !state.replication.operations.is_empty();
         let mut scan = Box::new(Self {
             caller: *caller,
             round: Round::new(op, page.rest.clone(), reader.wall),
-            r,
+            quorums,
             spare: if page.rest.r == Some(1) || page.form.is_legacy() { usize::MAX } else { spare },
             is_local,
             wants_all_values: false,
@@ -156,13 +166,9 @@ impl Scan {
             for &partition in self.page.ahead.iter().take(self.window) {
                 self.round.want_objects(view, partition, self.is_local.then_some(cx.me.node));
                 // Reading on would be wasted: the page ends without a quorum, and older releases list one partition at a time.
-                let mut owners = view
-                    .state()
-                    .placed(partition)
-                    .readers()
-                    .iter()
-                    .filter(|&&node| view.members.is_not_down(node));
-                if owners.clone().count() < usize::from(self.r)
+                let readers = view.state().placed(partition).readers();
+                let mut owners = readers.iter().filter(|&&node| view.members.is_not_down(node));
+                if owners.clone().count() < usize::from(self.r(view, readers))
                     || owners.any(|&node| legacy::is_needed(cx, view, node))
                 {
                     break;
@@ -271,7 +277,7 @@ impl Scan {
             let owners = view.state().placed(partition).readers();
             let mut merged = Merged::of(&self.round, &self.hints, has_all_hints, owners, (partition, range));
             let needed =
-                self.quorum(cx, &merged, partition, owners).map_err(|failure| (partition, failure))?;
+                self.quorum(view, &merged, partition, owners).map_err(|failure| (partition, failure))?;
             if self.page.form == Form::Digests {
                 if has_all_hints && range == view.arc(partition) {
                     self.page.digests.extend(merged.digest(&self.round, owners, partition));
@@ -318,21 +324,27 @@ impl Scan {
         Ok(())
     }
 
+    /// The highest R of the buckets, for these owners.
+    fn r(&self, view: View<'_>, owners: &[NodeId]) -> u8 {
+        self.quorums.iter().map(|quorums| quorums.for_list(view.state(), owners).r()).fold(1, u8::max)
+    }
+
     /// How many owners a partition's listing rests on, if enough have answered.
     fn quorum(
         &self,
-        cx: &Context<'_>,
+        view: View<'_>,
         merged: &Merged<'_>,
         partition: PartitionId,
         owners: &[NodeId],
     ) -> Result<usize, Failure> {
         let reached = u8::try_from(merged.counted.len()).unwrap_or(u8::MAX);
-        if reached >= self.r {
-            return Ok(usize::from(self.r));
+        let needed = self.r(view, owners);
+        if reached >= needed {
+            return Ok(usize::from(needed));
         }
         if self.page.form.is_legacy() {
             // Clients before protocol 3 cannot ask for R=1, and rely on a compared owner listing alone.
-            let is_compared = merged.counted.contains(&cx.me.node);
+            let is_compared = merged.counted.contains(&view.members.me);
             return if is_compared {
                 Ok(1)
             } else {
@@ -343,11 +355,7 @@ impl Scan {
             Reply::Failed(failure @ Failure::StoreFailed { .. }) => Some(failure.clone()),
             _ => None,
         });
-        Err(broken.unwrap_or(Failure::QuorumNotMet {
-            needed: self.r,
-            reached,
-            uncompared: merged.uncompared,
-        }))
+        Err(broken.unwrap_or(Failure::QuorumNotMet { needed, reached, uncompared: merged.uncompared }))
     }
 
     fn timed_out(&self, view: View<'_>) -> Failure {
@@ -356,8 +364,9 @@ impl Scan {
             let (owners, range) = (view.state().placed(partition).readers(), self.page.range_of(partition));
             let Merged { counted, uncompared, .. } =
                 Merged::of(&self.round, &self.hints, false, owners, (partition, range));
-            if counted.len() < usize::from(self.r) {
-                return Failure::DeadlinePassed { needed: self.r, reached: count(counted.len()), uncompared };
+            let needed = self.r(view, owners);
+            if counted.len() < usize::from(needed) {
+                return Failure::DeadlinePassed { needed, reached: count(counted.len()), uncompared };
             }
         }
         // The scan was waiting for members that may hold what the others lack.

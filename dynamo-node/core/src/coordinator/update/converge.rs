@@ -157,8 +157,10 @@ impl Converge {
             return self.write(cx, view, None);
         }
         // Additions proceed without the read, so it must leave them time.
-        let owners_up = view.placed(&self.row).readers().iter().filter(|&&owner| view.members.is_up(owner));
-        let is_likely = owners_up.count() >= usize::from(self.settings.quorum.r());
+        let owners = view.placed(&self.row).readers();
+        let owners_up = owners.iter().filter(|&&owner| view.members.is_up(owner));
+        let is_likely =
+            owners_up.count() >= usize::from(self.settings.quorums.for_list(view.state(), owners).r());
         let half_ms = self.latest_deadline().since_ms(cx.now.monotonic).div_ceil(2);
         let wait_ms = if is_likely { half_ms } else { half_ms.min(cx.config.reroute_after_ms) };
         let (op, deadline) = (cx.ids.operation(), cx.now.monotonic.plus_ms(wait_ms.max(1)));
@@ -273,7 +275,8 @@ impl Converge {
             self.queue.drain(..).partition(|waiter| waiter.deadline <= now);
         self.queue = queue;
         late.extend(self.batch.extract_if(.., |waiter| waiter.deadline <= now));
-        let failure = Failure::QuorumNotMet { needed: self.settings.quorum.w(), reached: 0, uncompared: 0 };
+        let needed = self.settings.quorums.for_list(view.state(), view.placed(&self.row).readers()).w();
+        let failure = Failure::QuorumNotMet { needed, reached: 0, uncompared: 0 };
         late.into_iter().for_each(|waiter| waiter.fail(cx, view, &self.row, &failure));
         let deadlines = self.batch.iter().chain(&self.queue).map(|waiter| waiter.deadline);
         self.deadline = deadlines.min().unwrap_or(Instant(u64::MAX));

@@ -10,8 +10,8 @@ use shared::id::NodeId;
 use shared::wire::conditional::{RoundPhase, RoundStep};
 use smallvec::SmallVec;
 
+use super::trace;
 use super::waiter::Waiter;
-use super::{needed, trace};
 use crate::backoff::transfer_ms;
 use crate::context::Context;
 use crate::message::{Body, Question, VoteRequest};
@@ -187,7 +187,7 @@ impl Poll {
     /// Why it has not been won.
     pub(super) fn failure(&self, view: View<'_>) -> Failure {
         let count = |wanted| u8::try_from(self.with(|status| status == wanted).count()).unwrap_or(u8::MAX);
-        let needed = needed(view);
+        let needed = self.lists.iter().map(|list| view.state().factor_of(list)).fold(1, u8::max) / 2 + 1;
         Failure::QuorumNotMet {
             needed,
             reached: count(Status::Granted).min(needed - 1),

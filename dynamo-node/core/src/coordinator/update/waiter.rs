@@ -8,7 +8,7 @@ use shared::wire::rpc::{Answer, Request, Stamping, Verb};
 use shared::wire::trace::Traced;
 use shared::wire::update::{Operation, Update};
 
-use super::{convergent, needed, trace};
+use super::{convergent, trace};
 use crate::context::{Caller, Context};
 use crate::coordinator::intake::{Named, check_length, write_of};
 use crate::coordinator::settings::{Own, Settings};
@@ -172,7 +172,7 @@ impl Waiter {
         let failure = match *failure {
             _ if !self.may_have_written() => failure.clone(),
             Failure::QuorumNotMet { needed, reached, .. } => Failure::OutcomeUnknown { needed, reached },
-            _ => Failure::OutcomeUnknown { needed: self.settings.quorum.n() / 2 + 1, reached: 0 },
+            _ => Failure::OutcomeUnknown { needed: self.settings.quorums.nominal().n() / 2 + 1, reached: 0 },
         };
         (self.caller, failure)
     }
@@ -187,7 +187,8 @@ impl Waiter {
             return;
         }
         self.measure(cx, row, &evaluated);
-        let needed = if self.is_convergent { self.settings.quorum.w() } else { needed(view) };
+        let quorum = self.settings.quorums.for_list(view.state(), view.placed(row).readers());
+        let needed = if self.is_convergent { quorum.w() } else { quorum.n() / 2 + 1 };
         let result = match self.events {
             Some(events) => Ok(trace::answer(cx, view, row, (&self.task, needed), events, evaluated.result)),
             None => evaluated.result,

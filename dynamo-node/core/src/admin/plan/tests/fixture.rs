@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use shared::id::{ClusterId, Name, NodeId, OperationId};
+use shared::id::{BucketId, ClusterId, Name, NodeId, OperationId};
+use shared::map::Bucket;
 use shared::quorum::Quorum;
 use shared::wire::cluster::TransferLimits;
 use shared::wire::look::Liveness;
 use shared::wire::plan::{Change, Plan, Share};
 
-use super::super::{Ground, Newcomer, Observed, Target, make};
+use super::super::{Ground, ListRules, Newcomer, Observed, Target, make};
 use crate::load::Load;
 use crate::ring::Ring;
 use crate::state::{Member, Status};
@@ -17,6 +18,8 @@ use crate::state::{Member, Status};
 #[derive(Debug, Clone)]
 pub(super) struct Fixture {
     pub(super) quorum: Quorum,
+    pub(super) replicas: Option<u8>,
+    pub(super) buckets: BTreeMap<BucketId, Bucket>,
     pub(super) ring: Ring,
     pub(super) members: BTreeMap<NodeId, Member>,
     pub(super) left: BTreeMap<NodeId, Name>,
@@ -54,6 +57,8 @@ impl Fixture {
             observed: (1..=nodes).map(|node| (NodeId(node), observed)).collect(),
             limits: TransferLimits { bytes_per_second: 0, partitions_at_once: 4, is_paused: false },
             moving: None,
+            replicas: None,
+            buckets: BTreeMap::new(),
         }
     }
 
@@ -97,11 +102,14 @@ impl Fixture {
     }
 
     pub(super) fn ground(&self) -> Ground<'_> {
+        let rules = ListRules { n: self.quorum.n(), quorum_least: self.quorum.r().min(self.quorum.w()) };
         Ground {
             cluster: ClusterId(7),
             ring_version: 3,
             quorum: self.quorum,
-            quorum_least: self.quorum.r().min(self.quorum.w()),
+            replicas: self.replicas,
+            lists: self.ring.lists().iter().map(|list| (list.len(), rules)).collect(),
+            buckets: &self.buckets,
             ring: &self.ring,
             members: &self.members,
             left: &self.left,

@@ -7,7 +7,7 @@ use shared::id::{NodeId, OperationId};
 use shared::wire::look::Liveness;
 use shared::wire::plan::{Change, Objective};
 
-use super::super::{check, make, propose};
+use super::super::{check::check, make, propose};
 use super::fixture::*;
 
 /// Members 1 to 5..8, nodes 11 to 13 wait, some weights and zones.

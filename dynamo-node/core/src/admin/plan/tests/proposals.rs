@@ -2,7 +2,7 @@
 
 use shared::wire::plan::{Change, Objective, Proposal};
 
-use super::super::{check, propose};
+use super::super::{check::check, propose};
 use super::fixture::*;
 
 #[track_caller]

@@ -5,7 +5,7 @@ use shared::id::NodeId;
 use shared::wire::look::Liveness;
 use shared::wire::plan::Change;
 
-use super::super::{check, make};
+use super::super::{check::check, make};
 use super::fixture::*;
 
 /// Four members; n5 waits, n9 was one once.

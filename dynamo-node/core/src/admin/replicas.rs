@@ -1,0 +1,42 @@
+//! Checks that buckets' own R and W suit a replication factor that the cluster is to have, or partly has.
+
+use std::collections::BTreeMap;
+
+use shared::error::Failure;
+use shared::id::BucketId;
+use shared::map::Bucket;
+use shared::quorum::Quorum;
+
+use crate::state::ClusterState;
+
+/// The first bucket whose own R or W would exceed the N of `other`, or would stop overlapping under it, and why.
+pub(super) fn unsuited(
+    buckets: &BTreeMap<BucketId, Bucket>,
+    cluster: Quorum,
+    other: Quorum,
+) -> Option<(&Bucket, String)> {
+    buckets.values().find_map(|bucket| {
+        let why = match other.with(bucket.r, bucket.w) {
+            Err(wrong) => format!("has {}={}, above", wrong.name.to_uppercase(), wrong.given),
+            Ok(own) if !own.overlaps() && cluster.with(bucket.r, bucket.w).is_ok_and(Quorum::overlaps) => {
+                format!("would have R={} and W={}, so reads could miss writes at", own.r(), own.w())
+            }
+            Ok(_) => return None,
+        };
+        Some((bucket, format!("bucket {} {why} replication factor {}", bucket.name, other.n())))
+    })
+}
+
+/// Refuses new settings that suit only some of the partitions.
+pub(super) fn check_mixed(next: &ClusterState) -> Result<(), Failure> {
+    for &n in &next.replication.other_factors {
+        if let Some((_, why)) = unsuited(&next.buckets, next.quorum, next.quorum.resized(n)?) {
+            let reason = format!(
+                "{why}, which some partitions have or are moving to; nothing was changed: choose R and W \
+                 that suit both factors, or finish the change of the replication factor first (`op list`)"
+            );
+            return Err(Failure::Refused { reason });
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,80 @@
+//! The replication factor while it changes (rule P14).
+//!
+//! [`ClusterState::quorum`] changes only when every partition has a list of the new length. Until then, and after a
+//! cancellation that could not move all partitions back, lists of different lengths have different quorums.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use shared::id::{NodeId, OperationId};
+use shared::wire::replication::{ReplicasChange, ReplicationReport, StagedReplicas};
+
+use super::ClusterState;
+
+/// Staged, running and past changes of the replication factor.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Replication {
+    /// The one that waits to be committed.
+    pub staged: Option<StagedReplicas>,
+    /// The replication factors in use besides the cluster's. A list of any other length is under-replicated, for lack
+    /// of members, and keeps the cluster's quorums.
+    pub other_factors: BTreeSet<u8>,
+    /// Those of the running operation and of the remembered ones.
+    pub operations: BTreeMap<OperationId, ReplicasChange>,
+}
+
+impl ClusterState {
+    /// The replication factor of a replica list.
+    pub fn factor_of(&self, list: &[NodeId]) -> u8 {
+        let length = u8::try_from(list.len()).unwrap_or(u8::MAX);
+        if self.replication.other_factors.contains(&length) { length } else { self.quorum.n() }
+    }
+
+    /// Every replication factor in use, the cluster's first.
+    pub fn factors(&self) -> impl Iterator<Item = u8> + '_ {
+        std::iter::once(self.quorum.n()).chain(self.replication.other_factors.iter().copied())
+    }
+
+    /// Whether a move changes the replication factor. Owners that stay may then lack writes that the new quorums must find.
+    pub fn is_resize(&self, current: &[NodeId], next: &[NodeId]) -> bool {
+        self.factor_of(current) != self.factor_of(next)
+    }
+
+    /// The replication factor as operators see it.
+    pub fn replication_report(&self) -> ReplicationReport {
+        let mut report = ReplicationReport::unchanged(self.quorum, 0);
+        report.staged.clone_from(&self.replication.staged);
+        report.operations.clone_from(&self.replication.operations);
+        report.partitions.clear();
+        for (_, placed) in self.all_placed() {
+            *report.partitions.entry(self.quorum_of(placed.readers())).or_default() += 1;
+        }
+        report
+    }
+
+    /// An operation begins that leads to this replication factor.
+    pub(super) fn begin_resize(&mut self, operation: OperationId, replicas: u8) {
+        self.replication.staged = None;
+        if replicas != self.quorum.n() {
+            self.replication.other_factors.insert(replicas);
+            self.replication.operations.insert(operation, ReplicasChange::new(self.quorum.n(), replicas));
+        }
+    }
+
+    /// The operation has ended, and is in the history.
+    pub(super) fn end_resize(&mut self, operation: OperationId, is_cancelled: bool) {
+        let (replication, lists) = (&mut self.replication, self.ring.lists());
+        if is_cancelled {
+            replication.other_factors.retain(|&n| lists.iter().any(|list| list.len() == usize::from(n)));
+        } else {
+            replication.other_factors.clear();
+            if let Some(change) = replication.operations.get(&operation) {
+                self.quorum = self.quorum.resized(change.to).unwrap_or(self.quorum);
+            }
+        }
+        replication.operations.retain(|&id, _| {
+            self.operations.iter().any(|ended| ended.id == id)
+                || self.history.iter().any(|change| change.operation == Some(id))
+        });
+    }
+}

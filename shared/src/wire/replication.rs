@@ -1,0 +1,87 @@
+//! Changes of the replication factor. [`Change`] is released and cannot grow, so they are staged beside it,
+//! and are part of the same plan.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::plan::{Author, Change};
+use crate::id::OperationId;
+use crate::quorum::Quorum;
+
+/// The replication factor, and its staged, running and past changes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ReplicationReport {
+    /// The cluster's N, R and W. They change when an operation that changes N is done.
+    pub quorum: Quorum,
+    /// The staged change. [`Quorum::resized`] gives the R and W that it leads to.
+    pub staged: Option<StagedReplicas>,
+    /// How many partitions are read with each N, R and W. There are several entries while N changes, and
+    /// after a cancellation that could not move every partition back.
+    pub partitions: BTreeMap<Quorum, u32>,
+    /// The change of N in each running or remembered operation that has one.
+    pub operations: BTreeMap<OperationId, ReplicasChange>,
+}
+
+impl ReplicationReport {
+    /// The report of a cluster whose replication factor has never changed.
+    pub fn unchanged(quorum: Quorum, partitions: u32) -> Self {
+        Self { quorum, staged: None, partitions: [(quorum, partitions)].into(), operations: BTreeMap::new() }
+    }
+}
+
+/// A replication factor that waits to be committed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct StagedReplicas {
+    /// Its number among all staged changes, by which [`Admin::Clear`](super::admin::Admin::Clear) removes it.
+    pub number: u64,
+    /// The new N.
+    pub replicas: u8,
+    /// Who staged it.
+    pub author: Author,
+    /// When, in milliseconds since 1970.
+    pub staged_ms: u64,
+}
+
+impl StagedReplicas {
+    /// A staged change.
+    pub fn new(number: u64, replicas: u8, author: Author, staged_ms: u64) -> Self {
+        Self { number, replicas, author, staged_ms }
+    }
+}
+
+/// A committed change of the replication factor.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ReplicasChange {
+    /// N before.
+    pub from: u8,
+    /// N after.
+    pub to: u8,
+}
+
+impl ReplicasChange {
+    /// A change.
+    pub fn new(from: u8, to: u8) -> Self {
+        Self { from, to }
+    }
+}
+
+/// Asks for the plan of further changes on top of the staged ones.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct PlanQuery {
+    /// Changes of members.
+    pub changes: Vec<Change>,
+    /// A replication factor, which takes the place of a staged one.
+    pub replicas: Option<u8>,
+}
+
+impl PlanQuery {
+    /// A query.
+    pub fn new(changes: Vec<Change>, replicas: Option<u8>) -> Self {
+        Self { changes, replicas }
+    }
+}
