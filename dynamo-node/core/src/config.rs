@@ -6,6 +6,8 @@ use crate::flaws::Flaws;
 use crate::ids::ShardCount;
 
 /// Timeouts, intervals and batch sizes of the replication protocol.
+///
+/// The timeouts of requests and of failure detection apply on a LAN. Between sites, they grow with the measured round-trip time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Config {

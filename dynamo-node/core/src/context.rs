@@ -60,6 +60,8 @@ pub(crate) struct Context<'a> {
     pub(crate) boot: Boot,
     /// The version that is in force here.
     pub(crate) edition: Option<Edition>,
+    /// The round-trip time to the farthest member; zero on a LAN.
+    pub(crate) farthest_ms: u64,
     /// Whether this node leaves its work to others.
     pub(crate) is_draining: bool,
     pub(crate) config: &'a Config,
@@ -177,6 +179,7 @@ impl Context<'_> {
         let mut response = Response::new(state_version, result);
         response.wall_ms = Some(self.cluster_time.0);
         (response.timing, self.timing.has_answered) = (self.timing.so_far, true);
+        response.farthest_rtt_ms = u32::try_from(self.farthest_ms).unwrap_or(u32::MAX);
         response.is_draining = self.is_draining;
         response.retry_after_ms = is_busy.then_some(self.config.overload_after_ms);
         match caller {

@@ -48,6 +48,8 @@ pub enum Input {
     Linked(NodeId),
     /// It is lost; what was sent may or may not have arrived.
     Unlinked(NodeId),
+    /// A link's base round-trip time in microseconds: the distance, without queueing. A link counts as near until this is told.
+    RoundTrip(NodeId, u64),
     /// What the store holds, and what room it has; told now and then.
     Load(Load),
     /// Time has passed.

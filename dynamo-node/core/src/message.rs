@@ -105,6 +105,9 @@ pub enum Body {
         /// The read only watches for a change, and is no foreground load.
         #[serde(with = "InfoSince::<3>")]
         is_poll: bool,
+        /// The asker expects the value from a nearer replica, so [`Held::Digest`] will do.
+        #[serde(with = "InfoSince::<3>")]
+        wants_digest: bool,
     },
     /// The answer to [`Body::Read`].
     Holding {
@@ -252,6 +255,8 @@ pub enum Held {
     Nothing,
     /// It cannot be read. Never counts.
     Unreadable,
+    /// A record with this hash. It counts only once the asker has that record (rule P10).
+    Digest(#[serde(with = "MessageSince::<3>")] RecordHash),
 }
 
 /// What a replica's answer is worth (rule P7).

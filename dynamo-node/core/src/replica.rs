@@ -102,11 +102,12 @@ pub(crate) struct Asked {
     pub(crate) epoch: u64,
     pub(crate) known: Option<RecordHash>,
     pub(crate) is_poll: bool,
+    pub(crate) wants_digest: bool,
 }
 
 /// Looks up what is held of a row, for another node's get. An older phase than this node's is refused (rule P14).
 pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Asked) {
-    let Asked { op, row, epoch, known, is_poll } = asked;
+    let Asked { op, row, epoch, known, is_poll, wants_digest } = asked;
     if view.is_retired(&row) {
         return cx.send(from, Body::Misplaced { op });
     }
@@ -120,7 +121,7 @@ pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: As
     }
     let standing = view.standing(&row);
     let partition = view.partition_of(&row);
-    let step = ReplicaStep::Read { to: from, op, row: row.clone(), known, standing, is_poll };
+    let step = ReplicaStep::Read { to: from, op, row: row.clone(), known, standing, is_poll, wants_digest };
     let query = match known {
         Some(known) => Query::HeldUnless { row, partition, known },
         None => Query::Held { row, partition },
@@ -131,13 +132,19 @@ pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: As
 /// The store has read or applied.
 pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, step: &ReplicaStep, outcome: Outcome) {
     match (step, outcome) {
-        (ReplicaStep::Read { to, op, row, known, standing, .. }, Outcome::Query(found)) => {
+        (ReplicaStep::Read { to, op, row, known, standing, wants_digest, .. }, Outcome::Query(found)) => {
             let (held, stamped) = match found {
                 Found::Same { stamped } => (Held::Same, stamped),
                 Found::Held { record: Some(record), stamped, hash }
                     if known.is_some_and(|known| known == hash.unwrap_or_else(|| record.hash())) =>
                 {
                     (Held::Same, stamped)
+                }
+                // A record that holds only votes is a "not found", which a digest would hide.
+                Found::Held { record: Some(record), stamped, hash }
+                    if *wants_digest && !record.clock.is_empty() =>
+                {
+                    (Held::Digest(hash.unwrap_or_else(|| record.hash())), stamped)
                 }
                 Found::Held { record: Some(record), stamped, .. } => (Held::Record(record), stamped),
                 Found::Held { record: None, stamped, .. } => (Held::Nothing, stamped),

@@ -154,6 +154,15 @@ impl Backend {
         &self.server.clients
     }
 
+    /// Whether some member is at another site.
+    pub(super) fn has_far_members(&self) -> bool {
+        self.farthest_rtt_ms() > 0
+    }
+
+    fn farthest_rtt_ms(&self) -> u64 {
+        self.server.farthest_rtt_ms.load(Relaxed)
+    }
+
     /// A few seconds old.
     pub(super) fn usage(&self) -> Arc<UsageReport> {
         self.server.usage.latest()
@@ -262,7 +271,7 @@ impl Backend {
             if matches!(request.verb, Verb::Put(_) | Verb::Update(_)) { &self.writes } else { &self.reads };
         let (id, mut retries, mut is_first) = (request.id, Retries::new(request), true);
         loop {
-            let Ok(turn) = queue.turn(deadline - ATTEMPT_MIN).await else {
+            let Ok(turn) = queue.turn(deadline - ATTEMPT_MIN, self.farthest_rtt_ms()).await else {
                 return Err(retries.give_up(self.busy()));
             };
             let mut request = retries.request(left_ms());

@@ -8,8 +8,14 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout_at};
 
-/// So many have their turn at once. The core takes them on however overloaded it is.
+/// So many have their turn at once on a LAN. The core takes them on however overloaded it is.
 const AT_ONCE: usize = 64;
+
+/// As many more have their turn for each such step of round-trip time, or distance would limit the throughput.
+const ROUND_TRIP_STEP_MS: u64 = 10;
+
+/// The permits that a turn takes on a LAN.
+const PERMITS: u32 = 64;
 
 /// For so long after a refusal, requests take turns.
 const AFTER_A_REFUSAL: Duration = Duration::from_secs(10);
@@ -22,7 +28,7 @@ pub(super) struct Queue {
 
 impl Queue {
     pub(super) fn new() -> Self {
-        Self { turns: Semaphore::new(AT_ONCE), until: Mutex::new(Instant::now()) }
+        Self { turns: Semaphore::new(AT_ONCE * PERMITS as usize), until: Mutex::new(Instant::now()) }
     }
 
     /// The core has said that it is busy.
@@ -31,11 +37,16 @@ impl Queue {
     }
 
     /// Waits for leave to ask the core. It is to be held until the answer comes.
-    pub(super) async fn turn(&self, deadline: Instant) -> Result<Option<SemaphorePermit<'_>>, Elapsed> {
+    pub(super) async fn turn(
+        &self,
+        deadline: Instant,
+        round_trip_ms: u64,
+    ) -> Result<Option<SemaphorePermit<'_>>, Elapsed> {
         if Instant::now() >= *self.until.lock().unwrap_or_else(PoisonError::into_inner) {
             return Ok(None);
         }
-        timeout_at(deadline, self.turns.acquire()).await.map(Result::ok)
+        let steps = u32::try_from(1 + round_trip_ms / ROUND_TRIP_STEP_MS).unwrap_or(PERMITS);
+        timeout_at(deadline, self.turns.acquire_many(PERMITS.div_ceil(steps))).await.map(Result::ok)
     }
 }
 
@@ -48,12 +59,13 @@ mod tests {
     #[tokio::test]
     async fn requests_take_turns_only_after_a_refusal() {
         let queue = Queue::new();
-        let admitted = async || {
-            let asking = join_all((0..1000).map(|_| queue.turn(Instant::now())));
+        let admitted = async |round_trip_ms| {
+            let asking = join_all((0..1000).map(|_| queue.turn(Instant::now(), round_trip_ms)));
             tokio::task::unconstrained(asking).await.iter().flatten().count()
         };
-        assert_eq!(admitted().await, 1000);
+        assert_eq!(admitted(0).await, 1000);
         queue.refused();
-        assert_eq!(admitted().await, AT_ONCE);
+        assert_eq!(admitted(0).await, AT_ONCE);
+        assert_eq!(admitted(80).await, 8 * AT_ONCE);
     }
 }

@@ -44,6 +44,8 @@ pub(crate) fn text(report: &mut NodeReport) -> String {
     }
     let mut peers = ByPeer(&mut page, &report.peers);
     peers.add("rtt_seconds", "Smoothed round-trip time.", |peer| peer.rtt_us.map(seconds));
+    peers.add("base_rtt_seconds", "Round-trip time without queueing.", |peer| peer.base_rtt_us.map(seconds));
+    peers.add("sent_bytes_total", "UDP payload sent.", |peer| Some(peer.sent_bytes));
     peers.add("mtu_bytes", "Largest UDP payload in use.", |peer| peer.mtu);
     peers.add("packets_sent_total", "Packets sent, outages excluded.", |peer| Some(peer.total.sent));
     peers.add("packets_lost_total", "Packets lost, outages excluded.", |peer| Some(peer.total.lost));

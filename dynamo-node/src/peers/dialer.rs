@@ -15,7 +15,8 @@ use crate::server::{ServerContext, peer};
 /// Longest pause between two dials of one node. Shorter than the transport's own: a member that comes back is wanted.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
-/// A dial that is younger than this is not begun anew when the other end calls.
+/// A dial that is younger than this is not begun anew when the other end calls. It doubles with each new
+/// beginning, or two distant nodes could interrupt each other's handshakes for ever.
 const FRESH: Duration = Duration::from_millis(250);
 
 /// What dials one node.
@@ -32,10 +33,14 @@ pub(super) struct Dialer {
 impl Dialer {
     /// Until the node is forgotten, or the runtime is gone.
     pub(super) async fn keep(mut self) {
-        let mut failures = 0;
+        let (mut failures, mut fresh) = (0, FRESH);
         loop {
             let address = *self.addresses.borrow_and_update();
-            let Some(dialled) = self.dial(address).await else { continue };
+            let Some(dialled) = self.dial(address, fresh).await else {
+                fresh = fresh.saturating_mul(2);
+                continue;
+            };
+            fresh = FRESH;
             match dialled {
                 Ok(connection) => {
                     (failures, self.complained) = (0, String::new());
@@ -58,7 +63,7 @@ impl Dialer {
     }
 
     /// One dial; `None` if there is reason to begin anew.
-    async fn dial(&mut self, address: SocketAddr) -> Option<Result<Connection, LinkError>> {
+    async fn dial(&mut self, address: SocketAddr, fresh: Duration) -> Option<Result<Connection, LinkError>> {
         let begun = Instant::now();
         let endpoint = self.endpoint.clone();
         let dialled = dial(&endpoint, self.node, address);
@@ -67,7 +72,7 @@ impl Dialer {
             tokio::select! {
                 dialled = &mut dialled => return Some(dialled),
                 // A dial that began before the other end was there pauses ever longer between its packets.
-                () = self.nudge.notified() => if begun.elapsed() > FRESH { return None },
+                () = self.nudge.notified() => if begun.elapsed() > fresh { return None },
                 _ = self.addresses.changed() => return None,
             }
         }

@@ -11,6 +11,7 @@
 //! announced or the seed where they were found.
 
 mod dialer;
+mod distance;
 mod overflow;
 mod quality;
 
@@ -34,6 +35,7 @@ use crate::config::Seed;
 use crate::seeds::{Reached, Seeds};
 use crate::server::ServerContext;
 use dialer::Dialer;
+use distance::{Distance, Reading};
 use overflow::Overflow;
 use quality::Quality;
 
@@ -69,6 +71,7 @@ struct Peer {
     boot: Boot,
     staleness: Staleness,
     quality: Quality,
+    distance: Distance,
 }
 
 /// The signs that a link leads to an earlier process. It takes both, and they may be seen in either order.
@@ -247,12 +250,24 @@ impl Peers {
     pub(crate) fn measure(&mut self, members: &[PeerStatus]) {
         for &PeerStatus { node, liveness, .. } in members {
             let connections = self.connection(node).into_iter().chain(self.theirs.get(&node));
-            let paths = connections.map(Connection::path).collect();
+            let paths: Vec<_> = connections.map(Connection::path).collect();
             let Some(peer) = self.table.get_mut(&node) else { continue };
+            // During an outage, the smoothed time stands still at its last value.
+            let live = paths.iter().filter(|_| liveness == Liveness::Up);
+            peer.distance.measure(live.map(|path| Reading {
+                age: path.opened.elapsed(),
+                min: path.min_rtt,
+                smoothed: path.rtt,
+            }));
             let has_loss = peer.quality.count(paths, liveness == Liveness::Down);
             let is_suspect = has_loss || liveness != Liveness::Up || !peer.is_up();
             peer.quality.probe(&self.endpoint, *peer.address.borrow(), is_suspect);
         }
+    }
+
+    /// The base round-trip times that have changed since the last call, in microseconds.
+    pub(crate) fn take_round_trips(&mut self) -> impl Iterator<Item = (NodeId, u64)> {
+        self.table.iter_mut().filter_map(|(&node, peer)| Some((node, peer.distance.take_new_us()?)))
     }
 
     /// Adds the measurements to a report.
@@ -263,6 +278,7 @@ impl Peers {
         }
         if let Some(peer) = self.table.get(&link.node) {
             peer.quality.describe(link);
+            link.base_rtt_us = peer.distance.base_us();
         }
     }
 
@@ -351,6 +367,7 @@ impl Peers {
             boot: Boot::default(),
             staleness: Staleness::NoSign,
             quality: Quality::default(),
+            distance: Distance::default(),
         }
     }
 }

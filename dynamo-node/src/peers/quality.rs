@@ -1,4 +1,4 @@
-//! Measures the path to one peer: packet loss from QUIC's counters, and probes while it looks broken.
+//! Measures the path to one peer: traffic and packet loss from QUIC's counters, and probes while it looks broken.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -12,6 +12,7 @@ use shared::wire::node::{PacketLoss, PeerLink, Probe};
 use tokio::task::JoinSet;
 
 const WINDOW_SECONDS: usize = 30;
+const RATE_SECONDS: usize = 5;
 
 /// QUIC declares the packets of an outage lost only after it has ended.
 const SETTLE_SECONDS: u8 = 3;
@@ -34,6 +35,8 @@ pub(super) struct Quality {
     /// Packets sent and lost; `None` during an outage.
     seconds: VecDeque<Option<(u64, u64)>>,
     settling: u8,
+    sent_bytes: u64,
+    recent_bytes: VecDeque<u64>,
     total: PacketLoss,
     rounds: JoinSet<Probe>,
     probe: Option<Probe>,
@@ -43,14 +46,19 @@ pub(super) struct Quality {
 impl Quality {
     /// Takes one second's readings. Returns whether packets were lost.
     pub(super) fn count(&mut self, paths: Vec<PathStats>, is_down: bool) -> bool {
-        let (mut sent, mut lost) = (0, 0);
+        let (mut sent, mut lost, mut bytes) = (0, 0, 0);
         for path in &paths {
+            let before = self.paths.iter().find(|before| before.opened == path.opened);
+            bytes += path.sent_bytes.saturating_sub(before.map_or(0, |before| before.sent_bytes));
             // A connection's first reading includes its handshake, which may have begun during an outage.
-            let before = self.paths.iter().find(|before| before.opened == path.opened).unwrap_or(path);
+            let before = before.unwrap_or(path);
             sent += path.sent.saturating_sub(before.sent);
             lost += path.lost.saturating_sub(before.lost);
         }
         self.paths = paths;
+        self.sent_bytes += bytes;
+        self.recent_bytes.push_front(bytes);
+        self.recent_bytes.truncate(RATE_SECONDS);
         self.add_second(sent, lost, is_down);
         lost > 0
     }
@@ -81,6 +89,9 @@ impl Quality {
     pub(super) fn describe(&self, link: &mut PeerLink) {
         self.seconds.iter().flatten().for_each(|&(sent, lost)| link.recent.add_second(sent, lost));
         (link.total, link.probe) = (self.total, self.probe);
+        link.sent_bytes = self.sent_bytes;
+        link.sent_bytes_per_second =
+            self.recent_bytes.iter().sum::<u64>() / self.recent_bytes.len().max(1) as u64;
     }
 }
 

@@ -171,10 +171,19 @@ impl Runtime {
         self.load_at = now.monotonic.plus_ms(LOAD_EVERY_MS);
     }
 
+    /// Tells the core which links have changed their length, and the gateway what follows.
+    fn tell_round_trips(&mut self, now: time::Now) {
+        for (node, round_trip_us) in self.peers.take_round_trips() {
+            self.node.handle(now, Input::RoundTrip(node, round_trip_us), &mut self.effects);
+        }
+        self.server.farthest_rtt_ms.store(self.node.farthest_rtt_ms(), Relaxed);
+    }
+
     /// Tells the core what happened.
     fn take(&mut self, batch: &mut Vec<NodeEvent>) -> Option<Ended> {
         let now = self.clocks.now();
         self.tell_load(now);
+        self.tell_round_trips(now);
         self.monitor.awake(now);
         self.note_loss(now);
         self.store.pace_merges(self.node.background_percent());

@@ -46,6 +46,8 @@ pub(crate) struct ServerContext {
     pub(crate) declared: watch::Sender<Option<Arc<Declared>>>,
     /// Cluster time minus this machine's wall clock, in milliseconds.
     pub(crate) clock_correction_ms: AtomicI64,
+    /// The round-trip time to the farthest member; zero on a LAN.
+    pub(crate) farthest_rtt_ms: AtomicU64,
     /// Requests that were refused before the core saw them.
     pub(crate) refused_requests: AtomicU64,
     pub(crate) is_stopping: AtomicBool,
@@ -67,6 +69,7 @@ impl ServerContext {
             state_version: AtomicU64::new(0),
             declared,
             clock_correction_ms: AtomicI64::new(0),
+            farthest_rtt_ms: AtomicU64::new(0),
             refused_requests: AtomicU64::new(0),
             is_stopping: AtomicBool::new(false),
             lifecycle: Arc::new(Lifecycle::new()),

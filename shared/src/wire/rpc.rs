@@ -160,12 +160,26 @@ pub struct Response {
     /// What the coordinator waited for. It travels between nodes only.
     #[serde(with = "InfoSince::<3>")]
     pub timing: Option<super::slowlog::Timing>,
+    /// The round-trip time from the node to its farthest peer in milliseconds, or 0 if that is below [`FAR_RTT_US`].
+    #[serde(with = "InfoSince::<3>")]
+    pub farthest_rtt_ms: u32,
 }
+
+/// The base round-trip time from which a link is *far*, in microseconds. Routing and timeouts ignore shorter distances.
+pub const FAR_RTT_US: u64 = 5_000;
 
 impl Response {
     /// A response that carries only an outcome.
     pub fn new(state_version: u64, result: Result<Answer, Failure>) -> Self {
-        Self { state_version, is_draining: false, result, retry_after_ms: None, wall_ms: None, timing: None }
+        Self {
+            state_version,
+            is_draining: false,
+            result,
+            retry_after_ms: None,
+            wall_ms: None,
+            timing: None,
+            farthest_rtt_ms: 0,
+        }
     }
 }
 

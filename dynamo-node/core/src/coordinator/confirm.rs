@@ -40,7 +40,7 @@ pub(super) struct Confirm {
 impl Confirm {
     pub(super) fn new(cx: &Context<'_>, charge: &Charge, known_version: u64) -> Self {
         let now = cx.now.monotonic;
-        let deadline = charge.deadline.min(now.plus_ms(cx.config.retry_after_ms));
+        let deadline = charge.deadline.min(now.plus_ms(cx.config.retry_after_ms + cx.farthest_ms));
         Self { caller: charge.caller, known_version, answers: BTreeMap::new(), ask_at: now, deadline }
     }
 
@@ -75,7 +75,7 @@ impl Confirm {
     }
 
     fn ask(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
-        self.ask_at = cx.now.monotonic.plus_ms(ASK_AGAIN_MS);
+        self.ask_at = cx.now.monotonic.plus_ms(ASK_AGAIN_MS + cx.farthest_ms);
         for voter in view.state().voters() {
             let program = view.members.programs.get(&voter);
             // An older release cannot be asked, so its last heartbeat has to do.

@@ -1,7 +1,7 @@
 //! Forwards a request to a node that should coordinate it, and relays the response.
 //!
 //! The request keeps its id, so a retry on the next owner cannot write twice (rule P3). A request is
-//! forwarded one hop at most.
+//! forwarded one hop at most. Any owner may coordinate a plain get or put, so it goes to the nearest.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,9 @@ use shared::wire::rpc::{Request, Response, Verb};
 use shared::wire::trace::Traced;
 
 use super::settings::{Own, Settings};
+use super::update::row_of;
 use super::{Event, Step};
+use crate::backoff::transfer_ms;
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::message::Body;
@@ -191,11 +193,28 @@ impl Forward {
         // An account comes when nothing is left to tell, and no later than its deadline, from which it has a way back: that it
         // is not there yet says nothing.
         let is_traced = matches!(self.request.verb, Verb::Trace(_));
-        let way_back_ms = if is_traced { WAY_BACK_MAX_MS.min(left_ms / 10) } else { 0 };
+        let way_back_ms = if is_traced {
+            (WAY_BACK_MAX_MS + view.members.round_trip_ms(node)).min(left_ms / 10)
+        } else {
+            0
+        };
         request.timeout_ms = u32::try_from(left_ms - way_back_ms).unwrap_or(u32::MAX);
         cx.send(node, Body::Forward { op, request: Box::new(request) });
-        self.next_at = if is_traced { self.deadline } else { now.plus_ms(cx.config.forward_after_ms) };
+        self.next_at = if is_traced { self.deadline } else { now.plus_ms(self.wait_ms(cx, view, node)) };
         Step::Wait(self.next_at.min(self.deadline))
+    }
+
+    /// How long a coordinator may take before the next is asked. Even a near one has to wait for far replicas.
+    fn wait_ms(&self, cx: &Context<'_>, view: View<'_>, coordinator: NodeId) -> u64 {
+        if cx.farthest_ms == 0 {
+            return cx.config.forward_after_ms;
+        }
+        let verb = &self.request.verb;
+        // Consensus has three phases, and a plain request one. One more allows for a lost packet.
+        let round_trips = if row_of(view, Caller::Round, verb).is_some() { 4 } else { 2 };
+        let bytes = put_of(verb).and_then(|put| put.value.as_ref()).map_or(0, shared::key::Value::len);
+        let distance_ms = view.members.round_trip_ms(coordinator) + round_trips * cx.farthest_ms;
+        cx.config.forward_after_ms + distance_ms + transfer_ms(bytes as u64)
     }
 
     fn give_up(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Step {
@@ -223,12 +242,25 @@ fn put_of(verb: &Verb) -> Option<&client::Put> {
 }
 
 /// The others among these nodes that are not down: first who answers, then who is about to be stopped, then who may have stopped already.
+/// Among equals the nearest comes first.
 fn reachable(view: View<'_>, nodes: &[NodeId]) -> Vec<NodeId> {
     let members = view.members;
     let mut others: Vec<NodeId> =
         nodes.iter().copied().filter(|&node| node != members.me && members.is_not_down(node)).collect();
-    others.sort_by_key(|&node| (!members.is_up(node), members.is_draining(node)));
     others
+        .sort_by_key(|&node| (!members.is_up(node), members.is_draining(node), members.round_trip_ms(node)));
+    others
+}
+
+/// A node that owns no replica leaves a get to a near owner, which needs only digests from far ones. If those fail, it coordinates.
+fn near_readers(view: View<'_>, asked: &client::Get) -> Option<Vec<NodeId>> {
+    let members = view.members;
+    let readers = view.placed(&Row::new(asked.bucket, asked.key.clone())).readers();
+    if readers.contains(&members.me) || !readers.iter().any(|&owner| members.is_far(owner)) {
+        return None;
+    }
+    let near = readers.iter().copied().filter(|&owner| members.is_at_hand(owner) && !members.is_far(owner));
+    Some(near.chain([members.me]).collect::<Vec<_>>()).filter(|nodes| nodes.len() > 1)
 }
 
 /// The first fallbacks that could coordinate a write while no owner responds.
@@ -244,14 +276,19 @@ fn whom(cx: &Context<'_>, view: View<'_>, request: &Request) -> Result<Option<Ve
     // A node that is about to be stopped leaves to the other owners what they can do.
     let relieving = |owners: &[NodeId]| -> Option<Vec<NodeId>> {
         let at_hand = |node: &NodeId| *node != me && view.members.is_at_hand(*node);
-        let others =
-            view.members.is_draining(me).then(|| owners.iter().copied().filter(at_hand).collect::<Vec<_>>());
+        let others = view
+            .members
+            .is_draining(me)
+            .then(|| reachable(view, owners).into_iter().filter(at_hand).collect::<Vec<_>>());
         others.filter(|others| !others.is_empty())
     };
     match &request.verb {
         Verb::Get(asked) if view.members.is_draining(me) => {
             let row = Row::new(asked.bucket, asked.key.clone());
             Ok(relieving(view.placed(&row).readers()))
+        }
+        Verb::Get(asked) | Verb::Trace(Traced::Get(asked)) if cx.farthest_ms > 0 => {
+            Ok(near_readers(view, asked))
         }
         Verb::Put(asked) | Verb::Trace(Traced::Put(asked)) => {
             let own = Own { w: asked.w, strict: asked.strict, ..Own::default() };

@@ -1,6 +1,7 @@
 //! Coordinates a quorum read (Dynamo §4.5, §5): responds after R replicas with all concurrent siblings, then
 //! runs read repair in the background. A busy node queries only the R fastest replicas at first.
 
+mod digests;
 mod for_update;
 mod repair;
 mod spares;
@@ -14,6 +15,7 @@ use shared::wire::client;
 use shared::wire::rpc::Answer;
 use smallvec::SmallVec;
 
+use self::digests::Digests;
 use super::reading::{Reader, got_of};
 use super::settings::{Own, Settings};
 use super::stopwatch::Stopwatch;
@@ -65,6 +67,7 @@ pub(super) struct Get {
     witnesses: BTreeSet<NodeId>,
     /// What was held here, and is in the merge, when the others were asked.
     known: Option<RecordHash>,
+    digests: Digests,
     /// The merge of everything that was answered.
     merged: Option<Arc<Record>>,
     /// The oldest reap epoch of those answers: what the merge is stamped with.
@@ -130,6 +133,7 @@ impl Get {
             unreadable: BTreeSet::default(),
             witnesses: BTreeSet::default(),
             known: None,
+            digests: Digests::default(),
             merged: None,
             stamped: None,
             newest_stamp: 0,
@@ -180,7 +184,7 @@ impl Get {
         self.others = asked;
         self.spares.clear();
         self.others.retain(|target| target.node != me);
-        self.remind_after_ms = cx.config.forward_after_ms;
+        self.remind_after_ms = cx.config.forward_after_ms + self.allowance_ms(view);
         self.remind_at = cx.now.monotonic.plus_ms(self.remind_after_ms);
         self.hedge_at = Some(cx.now.monotonic.plus_ms(cx.config.hedge_after_ms));
         if let Some(own) = own {
@@ -188,7 +192,7 @@ impl Get {
             let query = Query::Held { row: self.row.clone(), partition: view.partition_of(&self.row) };
             cx.query(query, Pending::Coordinator(op));
         } else {
-            self.ask_others(cx, op);
+            self.ask_others(cx, view, op);
         }
         Ok(())
     }
@@ -223,6 +227,7 @@ impl Get {
         self.unreadable.clear();
         self.witnesses.clear();
         self.known = None;
+        self.digests = Digests::default();
         self.merged = None;
         self.stamped = None;
         self.misplaced.clear();
@@ -239,50 +244,62 @@ impl Get {
     }
 
     /// Others are asked with the hash of what is held here, and send the value only if theirs differs (rule P10).
-    fn ask_others(&mut self, cx: &mut Context<'_>, op: OpId) {
+    fn ask_others(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         if self.hedge_at.take().is_some() {
-            self.read_at(cx, op, |_| true);
+            self.choose_source(cx, view);
+            self.read_at(cx, view, op, |_| true);
         }
     }
 
     /// Who is silent is asked again, and then after twice as long: the question, or its answer, may have gone with a link that was
     /// lost.
-    fn remind(&mut self, cx: &mut Context<'_>, op: OpId) {
+    fn remind(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         self.remind_after_ms = self.remind_after_ms.saturating_mul(2);
         self.remind_at = cx.now.monotonic.plus_ms(self.remind_after_ms);
+        self.digests.give_up_on_source();
         let awaited: Vec<NodeId> =
             self.others.iter().map(|target| target.node).filter(|node| self.tally.awaits(*node)).collect();
-        self.read_at(cx, op, |node| awaited.contains(&node));
+        self.read_at(cx, view, op, |node| awaited.contains(&node));
     }
 
     /// Asks again whoever is due: where this node was kept from looking for a while, that may be all at once.
-    fn woken(&mut self, cx: &mut Context<'_>, op: OpId) {
+    fn woken(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         let now = cx.now.monotonic;
         if self.hedge_at.is_some_and(|hedge_at| now >= hedge_at) {
-            self.ask_others(cx, op);
+            self.ask_others(cx, view, op);
         }
         if self.again_at.is_some_and(|again_at| now >= again_at) {
             self.again_at = None;
             let misplaced = std::mem::take(&mut self.misplaced);
-            self.read_at(cx, op, |node| misplaced.contains(&node));
+            self.read_at(cx, view, op, |node| misplaced.contains(&node));
         }
         if self.caller.is_some() && now >= self.remind_at {
-            self.remind(cx, op);
+            self.remind(cx, view, op);
         }
+    }
+
+    /// What distance adds to a wait for the other replicas.
+    fn allowance_ms(&self, view: View<'_>) -> u64 {
+        view.members.allowance_ms(self.others.iter().map(|target| target.node))
     }
 
     /// When there is something to do though nobody answers.
     fn next_wake(&self) -> Instant {
         let soonest = self.remind_at.min(self.deadline);
         let spares_at = (!self.spares.is_empty()).then_some(self.spares_at);
-        [self.again_at, self.hedge_at, spares_at].into_iter().flatten().fold(soonest, Instant::min)
+        [self.again_at, self.hedge_at, spares_at, self.digests.fetch_at()]
+            .into_iter()
+            .flatten()
+            .fold(soonest, Instant::min)
     }
 
-    fn read_at(&mut self, cx: &mut Context<'_>, op: OpId, wanted: impl Fn(NodeId) -> bool) {
+    fn read_at(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, wanted: impl Fn(NodeId) -> bool) {
         for target in self.others.iter().filter(|target| wanted(target.node)) {
             let (row, epoch) = (self.row.clone(), self.list.epoch);
             self.log.asked(cx.now, target.node, target.stands_in_for);
-            cx.send(target.node, Body::Read { op, row, epoch, known: self.known, is_poll: self.is_poll });
+            let (known, is_poll, wants_digest) =
+                (self.known, self.is_poll, self.wants_digest(view, target.node));
+            cx.send(target.node, Body::Read { op, row, epoch, known, is_poll, wants_digest });
         }
     }
 
@@ -297,11 +314,14 @@ impl Get {
                 }
                 // What did not pass for an answer is in no merge: whoever holds the same has to send it.
                 self.known = self.answers.get(&me).copied().flatten().filter(|_| is_found);
-                self.ask_others(cx, op);
+                self.ask_others(cx, view, op);
             }
             Event::StoreFailed(failure) => {
                 self.local_read_failed(cx, &failure);
-                self.ask_others(cx, op);
+                self.ask_others(cx, view, op);
+            }
+            Event::Holding { from, held: Held::Digest(hash), standing, stamped } => {
+                self.digests.add(from, hash, standing, stamped);
             }
             Event::Holding { from, held, standing, stamped } if self.tally.awaits(from) => {
                 let is_late_to_know =
@@ -319,10 +339,13 @@ impl Get {
                 self.misplaced.insert(from);
                 self.again_at = Some(cx.now.monotonic.plus_ms(MISPLACED_AGAIN_MS));
             }
-            Event::Woken => self.woken(cx, op),
+            Event::Woken => self.woken(cx, view, op),
             _ => {}
         }
-        self.consider_spares(cx, op);
+        if self.match_digests(cx, view, op) {
+            return self.start_over();
+        }
+        self.consider_spares(cx, view, op);
         self.conclude(cx, view, op)
     }
 
@@ -375,6 +398,7 @@ impl Get {
         let hash = match held {
             Held::Record(record) => hash.or_else(|| Some(record.hash())),
             Held::Same => self.known,
+            Held::Digest(hash) => Some(*hash),
             Held::Nothing | Held::Unreadable => None,
         };
         if let Held::Record(record) = held {
@@ -439,7 +463,7 @@ impl Get {
         match verdict {
             Verdict::Reached => {
                 if self.caller.is_some() {
-                    self.linger(cx);
+                    self.linger(cx, view);
                     self.answer(cx, view);
                 }
             }
@@ -455,8 +479,8 @@ impl Get {
     }
 
     /// Answers that come a little later are still heard; not longer than whoever traces waits.
-    fn linger(&mut self, cx: &Context<'_>) {
-        let until = cx.now.monotonic.plus_ms(cx.config.repair_linger_ms);
+    fn linger(&mut self, cx: &Context<'_>, view: View<'_>) {
+        let until = cx.now.monotonic.plus_ms(cx.config.repair_linger_ms + self.allowance_ms(view));
         self.linger_until = if self.log.is_kept() { until.min(self.deadline) } else { until };
     }
 
@@ -485,7 +509,7 @@ impl Get {
         } else {
             Failure::QuorumNotMet { needed, reached, uncompared }
         };
-        self.linger(cx);
+        self.linger(cx, view);
         self.tell(cx, view, Err(failure));
     }
 }
@@ -506,7 +530,8 @@ fn whom_to_ask(view: View<'_>, list: &PreferenceList, strict: bool) -> Targets {
 
 /// A record that holds only votes is a "not found".
 fn is_found(held: &Held) -> bool {
-    matches!(held, Held::Same) || matches!(held, Held::Record(record) if !record.clock.is_empty())
+    matches!(held, Held::Same | Held::Digest(_))
+        || matches!(held, Held::Record(record) if !record.clock.is_empty())
 }
 
 /// What one replica has answered.

@@ -46,11 +46,23 @@ impl Inspect {
             let is_asked = view.members.is_not_down(node);
             responses.insert(node, (!is_asked).then_some(Err("down; not contacted")));
             if is_asked {
-                cx.send(node, Body::Read { op, row: row.clone(), epoch, known: None, is_poll: true });
+                cx.send(
+                    node,
+                    Body::Read {
+                        op,
+                        row: row.clone(),
+                        epoch,
+                        known: None,
+                        is_poll: true,
+                        wants_digest: false,
+                    },
+                );
             }
         }
         // A silent member must not cost the responses of the others.
-        let deadline = now.plus_ms((charge.deadline.since_ms(now) / 2).clamp(1, cx.config.suspect_after_ms));
+        let wait_ms =
+            cx.config.suspect_after_ms + view.members.allowance_ms(view.state().members.keys().copied());
+        let deadline = now.plus_ms((charge.deadline.since_ms(now) / 2).clamp(1, wait_ms));
         let inspect = Self { caller: charge.caller, row, responses, reads_at: charge.reader.wall, deadline };
         Ok((Box::new(inspect), Step::Wait(deadline)))
     }

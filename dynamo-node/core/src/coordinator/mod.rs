@@ -166,14 +166,15 @@ pub(crate) struct Coordinator {
     twinless: Twinless,
     lean: Lean,
     updates: Updates,
-    /// How long gets and puts took to be answered, in microseconds, until the shard takes it.
+    /// How long gets and puts took to be answered, in microseconds and without distance, until the shard takes it.
     pub(crate) answered_us: Vec<u64>,
 }
 
 impl Coordinator {
     /// Begins a request of a client, here or forwarded by another node.
     pub(crate) fn begin(&mut self, cx: &mut Context<'_>, view: View<'_>, caller: Caller, request: Request) {
-        if self.is_queue_too_long(&request.verb) && update::row_of(view, caller, &request.verb).is_none() {
+        if self.is_queue_too_long(cx, &request.verb) && update::row_of(view, caller, &request.verb).is_none()
+        {
             return refuse(cx, view, caller);
         }
         self.take_on(cx, view, caller, request, true);
@@ -219,7 +220,7 @@ impl Coordinator {
                 match (&mut operation, caller) {
                     (Operation::Put(_), Caller::Client(_)) => self.twinless.coordinates(id),
                     (Operation::Get(get), _) if self.lean.begins(cx.now.monotonic, cx.config) => {
-                        get.leave_spares(&self.lean);
+                        get.leave_spares(view, &self.lean);
                     }
                     _ => {}
                 }
@@ -238,7 +239,7 @@ impl Coordinator {
         if let Some(row) = update::row_of(view, caller, &request.verb) {
             return self.propose(cx, view, caller, (row, request), true);
         }
-        let is_admitted = self.has_room(cx, &request.verb) && !self.is_queue_too_long(&request.verb);
+        let is_admitted = self.has_room(cx, &request.verb) && !self.is_queue_too_long(cx, &request.verb);
         let forward = Forward::to_other_owners(cx, view, caller, &request, deadline_of(cx, &request));
         let Some(mut forward) = forward.filter(|_| is_admitted) else {
             return self.begin(cx, view, caller, request);
@@ -248,10 +249,10 @@ impl Coordinator {
         self.keep(cx, view, Entry::new(op, Operation::Forward(Box::new(forward))), step);
     }
 
-    fn is_queue_too_long(&self, verb: &Verb) -> bool {
+    fn is_queue_too_long(&self, cx: &Context<'_>, verb: &Verb) -> bool {
         match verb {
-            Verb::Get(_) => !self.gets.admits(),
-            Verb::Put(_) => !self.puts.admits(),
+            Verb::Get(_) => !self.gets.admits(cx.farthest_ms, cx.config),
+            Verb::Put(_) => !self.puts.admits(cx.farthest_ms, cx.config),
             _ => false,
         }
     }
@@ -268,12 +269,19 @@ impl Coordinator {
         }
     }
 
-    /// A request waits no more.
-    fn release(&mut self, cx: &Context<'_>, unanswered: Option<(Kind, Instant)>, is_limited: bool) {
+    /// A request waits no more. It has spent `distance_ms` on far links, which is no sign of load.
+    fn release(
+        &mut self,
+        cx: &Context<'_>,
+        unanswered: Option<(Kind, Instant)>,
+        is_limited: bool,
+        distance_ms: u64,
+    ) {
         if let Some((kind, began)) = unanswered {
-            self.answered_us.push(cx.now.monotonic.0.saturating_sub(began.0));
+            // A base round-trip time is a minimum, so a quarter is added for jitter.
+            self.answered_us.push(cx.now.monotonic.0.saturating_sub(began.plus_ms(distance_ms * 5 / 4).0));
             if is_limited {
-                self.limiter(kind).ended(began, cx.now.monotonic, cx.config);
+                self.limiter(kind).ended(began, cx.now.monotonic, distance_ms, cx.config);
             }
         }
     }
@@ -282,7 +290,7 @@ impl Coordinator {
     fn remove(&mut self, cx: &Context<'_>, op: OpId) -> Option<Operation> {
         let Entry { operation, wake, is_limited, .. } = self.operations.remove(op.number())?;
         self.wakes.remove(&(wake, op.number()));
-        self.release(cx, operation.unanswered(), is_limited);
+        self.release(cx, operation.unanswered(), is_limited, 0);
         self.updates.forget(&operation);
         Some(operation)
     }
@@ -453,7 +461,12 @@ impl Coordinator {
         let (unanswered, wake, is_limited) = (entry.operation.unanswered(), entry.wake, entry.is_limited);
         // A put does not mind being woken early, and mostly ends before: that is cheaper than moving its wake at each step.
         let keeps_wake = matches!(entry.operation, Operation::Put(_)) && !matches!(event, Event::Woken);
-        entry.rounds.before(cx, &event);
+        entry.rounds.before(cx, view, &event);
+        let distance_ms = match entry.operation {
+            // Its read and its write, and those of the round that its requests have queued behind.
+            Operation::Converge(_) => 4 * cx.farthest_ms,
+            _ => entry.rounds.distance_ms(),
+        };
         let waited = entry.operation.waiting();
         let (renamed, step) = entry.operation.on(cx, view, op, event);
         entry.rounds.after(cx);
@@ -485,7 +498,7 @@ impl Coordinator {
             }
         }
         if is_answered {
-            self.release(cx, unanswered, is_limited);
+            self.release(cx, unanswered, is_limited, distance_ms);
         }
     }
 

@@ -7,6 +7,8 @@
 //!
 //! The limit learns only from completed requests. To withstand a sudden flood, the queue may at most double
 //! between evaluations.
+//!
+//! Time on far links is no queueing. It is subtracted from each request, and more requests may be in flight for it.
 
 use crate::config::Config;
 use crate::time::Instant;
@@ -56,12 +58,16 @@ struct Period {
     fastest_us: Option<u64>,
     waiting_max: usize,
     answers: usize,
+    /// The sum over its answers.
+    distance_us: u64,
 }
 
 impl Limiter {
-    /// Whether one more request is taken on.
-    pub(super) fn admits(&self) -> bool {
-        self.waiting < BURST.max(2 * self.borne) && self.limit.is_none_or(|limit| self.waiting < limit)
+    /// Whether one more request is taken on. At a given rate, the number in flight grows with the round-trip time.
+    pub(super) fn admits(&self, round_trip_ms: u64, config: &Config) -> bool {
+        let scale = usize::try_from(round_trip_ms.div_ceil(config.overload_after_ms.max(1))).unwrap_or(0) + 1;
+        self.waiting < (BURST * scale).max(2 * self.borne)
+            && self.limit.is_none_or(|limit| self.waiting < limit)
     }
 
     /// One more waits.
@@ -71,9 +77,11 @@ impl Limiter {
     }
 
     /// One that began then waits no more.
-    pub(super) fn ended(&mut self, began: Instant, now: Instant, config: &Config) {
+    pub(super) fn ended(&mut self, began: Instant, now: Instant, distance_ms: u64, config: &Config) {
         self.waiting = self.waiting.saturating_sub(1);
-        let took_us = now.0.saturating_sub(began.0);
+        // One lost packet delays everything on a link by another round trip. Zero would mean that nothing is known yet.
+        let took_us = now.0.saturating_sub(began.plus_ms(2 * distance_ms).0).max((distance_ms > 0).into());
+        self.period.distance_us += 2_000 * distance_ms;
         let fastest_us = self.period.fastest_us.map_or(took_us, |fastest_us| fastest_us.min(took_us));
         self.period.fastest_us = Some(fastest_us);
         self.period.answers += 1;
@@ -120,7 +128,9 @@ impl Limiter {
         }
         self.limit = if fastest_us > allowed_us {
             // The wait is in proportion to how many wait (Little's law).
-            let fitting = (waiting as u64).saturating_mul(allowed_us) / fastest_us;
+            let distance_us = self.period.distance_us / self.period.answers.max(1) as u64;
+            let fitting =
+                (waiting as u64).saturating_mul(allowed_us + distance_us) / (fastest_us + distance_us);
             Some(usize::try_from(fitting).unwrap_or(waiting).max(LIMIT_MIN))
         } else if fastest_us > allowed_us - queue_us / 2 {
             // Most wait longer than the fastest.
@@ -162,7 +172,7 @@ mod tests {
                 seen = (0, 0, 0);
             }
             for _ in 0..offered {
-                if limiter.admits() {
+                if limiter.admits(0, &Config::default()) {
                     limiter.began();
                     queue.push_back(now);
                 } else {
@@ -173,7 +183,7 @@ mod tests {
                 let Some(began) = queue.pop_front_if(|began| now.since_ms(*began) >= distance_ms) else {
                     break;
                 };
-                limiter.ended(began, now, &Config::default());
+                limiter.ended(began, now, 0, &Config::default());
                 seen = (seen.0 + 1, seen.1, now.since_ms(began).max(seen.2));
             }
         }
@@ -203,7 +213,7 @@ mod tests {
     fn a_slow_first_answer_does_not_excuse_a_queue_for_ever() {
         let mut limiter = Limiter::default();
         limiter.began();
-        limiter.ended(Instant(0), Instant(300_000), &Config::default());
+        limiter.ended(Instant(0), Instant(300_000), 0, &Config::default());
         limiter.period = Period::default();
         let (_, _, slowest_ms) = serve_with(limiter, 20, 10, 20, 1);
         assert!(slowest_ms < 2 * Config::default().overload_after_ms, "{slowest_ms}");
@@ -214,7 +224,7 @@ mod tests {
         let mut limiter = Limiter::default();
         for (began_ms, ended_ms) in [(100, 101), (200, 201), (300, 380)] {
             limiter.began();
-            limiter.ended(Instant(began_ms * 1_000), Instant(ended_ms * 1_000), &Config::default());
+            limiter.ended(Instant(began_ms * 1_000), Instant(ended_ms * 1_000), 0, &Config::default());
         }
         limiter.period = Period::default();
         let (done, _, slowest_ms) = serve_with(limiter, 20, 10, 20, 1);
@@ -227,14 +237,14 @@ mod tests {
         let mut limiter = Limiter::default();
         for (began_ms, ended_ms) in [(0, 150), (150, 300)] {
             limiter.began();
-            limiter.ended(Instant(began_ms * 1_000), Instant(ended_ms * 1_000), &Config::default());
+            limiter.ended(Instant(began_ms * 1_000), Instant(ended_ms * 1_000), 0, &Config::default());
         }
         (0..2 * FEW).for_each(|_| limiter.began());
         for (period, took_ms) in (4..).zip([150, 1, 150, 150, 1, 150, 1, 150]) {
             limiter.began();
             let (began, now) = (Instant((period * 100 - took_ms) * 1_000), Instant(period * 100_000));
-            limiter.ended(began, now, &Config::default());
-            assert!(limiter.admits(), "{period}");
+            limiter.ended(began, now, 0, &Config::default());
+            assert!(limiter.admits(0, &Config::default()), "{period}");
         }
     }
 
@@ -250,12 +260,47 @@ mod tests {
         let mut limiter = Limiter::default();
         for second in 0..10 {
             for _ in 0..FEW {
-                assert!(limiter.admits());
+                assert!(limiter.admits(0, &Config::default()));
                 limiter.began();
             }
             let (began, now) = (Instant(second * 1_000_000), Instant((second + 1) * 1_000_000));
-            (0..FEW).for_each(|_| limiter.ended(began, now, &Config::default()));
+            (0..FEW).for_each(|_| limiter.ended(began, now, 0, &Config::default()));
         }
+    }
+
+    /// As `serve`, with a capacity of 40 and replicas 80 ms away. Reads at R=1 alone fill the first second, and are mixed in afterwards.
+    /// Over five seconds: how many were refused, and how long the slowest of the last second took.
+    fn serve_across_sites(offered: usize) -> (usize, u64) {
+        let (mut limiter, config, mut queue) = (Limiter::default(), Config::default(), VecDeque::new());
+        let (mut refused, mut slowest_ms) = (0, 0);
+        for ms in 0..5_000 {
+            let now = Instant(ms * 1_000);
+            if ms < 1_000 || (offered < 40 && ms % 3 == 0) {
+                limiter.began();
+                limiter.ended(Instant(now.0.saturating_sub(100)), now, 0, &config);
+            }
+            for _ in 0..if ms < 1_000 { 0 } else { offered } {
+                if limiter.admits(80, &config) {
+                    limiter.began();
+                    queue.push_back(now);
+                } else {
+                    refused += 1;
+                }
+            }
+            for _ in 0..40 {
+                let Some(began) = queue.pop_front_if(|began| now.since_ms(*began) >= 80) else { break };
+                limiter.ended(began, now, 80, &config);
+                slowest_ms = if ms < 4_000 { 0 } else { slowest_ms.max(now.since_ms(began)) };
+            }
+        }
+        (refused, slowest_ms)
+    }
+
+    #[test]
+    fn between_sites_only_queueing_sheds_load() {
+        assert_eq!(serve_across_sites(25), (0, 80));
+        let (refused, slowest_ms) = serve_across_sites(80);
+        assert!(refused > 0 && slowest_ms < 3 * 80, "{refused} {slowest_ms}");
     }
 
     #[test]

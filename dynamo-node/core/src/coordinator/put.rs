@@ -139,7 +139,12 @@ impl Put {
         let Charge { caller, deadline, reader, log } = charge;
         let as_owner = list.readers.contains(&cx.me.node);
         // A large value that is still on its way would be sent a second time, as a hint.
-        let hint_after_ms = cx.config.hint_after_ms + transfer_ms(value_bytes as u64);
+        let (transfer_ms, allowance_ms) =
+            (transfer_ms(value_bytes as u64), view.members.allowance_ms(list.holders.iter().copied()));
+        let hint_after_ms = cx.config.hint_after_ms + allowance_ms + transfer_ms;
+        // Over a far link it needs several round trips to open the congestion window.
+        let reroute_after_ms =
+            cx.config.reroute_after_ms + if allowance_ms > 0 { allowance_ms + transfer_ms } else { 0 };
         Ok(Box::new(Self {
             caller: Some(caller),
             request,
@@ -158,7 +163,7 @@ impl Put {
             stopwatch: Stopwatch::start(cx, Kind::Put),
             log,
             value_bytes,
-            reroute_at: cx.now.monotonic.plus_ms(cx.config.reroute_after_ms),
+            reroute_at: cx.now.monotonic.plus_ms(reroute_after_ms),
             hint_at: cx.now.monotonic.plus_ms(hint_after_ms),
             again_at: None,
             deadline,

@@ -11,6 +11,7 @@ use crate::context::Context;
 use crate::measure::Observed;
 use crate::message::Body;
 use crate::time::Instant;
+use crate::view::View;
 
 /// What a response says about its sender's time.
 pub(super) fn reported(from: NodeId, body: &Body) -> Timing {
@@ -42,6 +43,9 @@ pub(super) struct Rounds {
     disk_us: u32,
     network_us: u32,
     has_sent: bool,
+    /// The base round-trip times of the links that the earlier rounds waited for, and that of the current event.
+    distance_ms: u64,
+    link_ms: u64,
 }
 
 impl Rounds {
@@ -52,17 +56,23 @@ impl Rounds {
     }
 
     /// Comes before the operation handles `event`, in case that ends it.
-    pub(super) fn before(&self, cx: &mut Context<'_>, event: &Event) {
+    pub(super) fn before(&mut self, cx: &mut Context<'_>, view: View<'_>, event: &Event) {
         let round_us = self.since.map_or(0, |since| micros_between(since, cx.now.monotonic));
         let mut timing = cx.timing.reported.take().unwrap_or_default();
         if matches!(event, Event::Applied(_) | Event::Synced(_) | Event::StoreFailed(_)) {
             timing.replica = Some(cx.me.node);
         }
+        self.link_ms = timing.replica.map_or(0, |replica| view.members.round_trip_ms(replica));
         let is_local = timing.replica == Some(cx.me.node) && timing.forwarded_to.is_none();
         let disk_us = if is_local || !self.has_sent { round_us } else { timing.disk_us.min(round_us) };
         timing.disk_us = self.disk_us.saturating_add(disk_us);
         timing.network_us = self.network_us.saturating_add(round_us - disk_us);
         cx.timing = Observed { so_far: Some(timing), ..Observed::default() };
+    }
+
+    /// How much of the operation's time is distance, if this event ends it.
+    pub(super) fn distance_ms(&self) -> u64 {
+        self.distance_ms + self.link_ms
     }
 
     /// Comes after it. A retransmission on a timer starts no round.
@@ -72,6 +82,7 @@ impl Rounds {
             && cx.timing.has_sent
         {
             self.since = Some(cx.now.monotonic);
+            self.distance_ms += self.link_ms;
             (self.disk_us, self.network_us) = (timing.disk_us, timing.network_us);
         }
         // A proposer goes on with its next batch, which has only queued so far.

@@ -90,7 +90,7 @@ impl Log {
         let (clock, dots) = match said.held {
             Held::Record(record) => (clock_of(view, record), dots_of(view, record)),
             Held::Same => account.holds(view.members.me),
-            Held::Nothing | Held::Unreadable => (Vec::new(), Vec::new()),
+            Held::Nothing | Held::Unreadable | Held::Digest(_) => (Vec::new(), Vec::new()),
         };
         let note = match (said.held, said.standing) {
             (Held::Unreadable, _) => Some("unreadable record"),

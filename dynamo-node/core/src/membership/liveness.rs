@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use shared::id::{Boot, NodeId};
 use shared::wire::look::Liveness;
 
+use super::Distances;
 use super::timeouts::Timeouts;
 use crate::config::Config;
 use crate::context::Context;
@@ -192,11 +193,11 @@ impl LivenessTable {
     }
 
     /// Judges silences and probes those that were not heard. Returns who is down by now and was not before.
-    pub(crate) fn tick(&mut self, cx: &mut Context<'_>) -> Vec<NodeId> {
+    pub(crate) fn tick(&mut self, cx: &mut Context<'_>, distances: &Distances) -> Vec<NodeId> {
         self.forgive_own_sleep(cx.now.monotonic, cx.config);
         let mut downed = Vec::new();
         for (&node, peer) in &mut self.peers {
-            if peer.judge(node, cx) && peer.liveness == Liveness::Down {
+            if peer.judge(node, distances.round_trip_ms(node), cx) && peer.liveness == Liveness::Down {
                 downed.push(node);
             }
         }
@@ -277,13 +278,14 @@ impl Observed {
         if self.flaps < FLAPS_FREE { 0 } else { (STEADY_MS << beyond).min(STEADY_MAX_MS) }
     }
 
-    fn judge(&mut self, node: NodeId, cx: &mut Context<'_>) -> bool {
+    fn judge(&mut self, node: NodeId, round_trip_ms: u64, cx: &mut Context<'_>) -> bool {
         let now = cx.now.monotonic;
         if self.flaps > 0 && now.since_ms(self.fell) >= FLAP_FORGOTTEN_MS {
             self.flaps -= 1;
             self.fell = now;
         }
-        let silent_ms = self.asked.map_or(0, |asked| now.since_ms(asked));
+        // No response can come sooner than a round trip.
+        let silent_ms = self.asked.map_or(0, |asked| now.since_ms(asked)).saturating_sub(round_trip_ms);
         let suspect_after_ms = self.timeouts.suspect_after_ms(cx.config);
         let liveness = match self.liveness {
             _ if silent_ms >= cx.config.down_after_ms.max(suspect_after_ms) => Liveness::Down,

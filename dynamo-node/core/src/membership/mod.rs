@@ -1,4 +1,4 @@
-//! This node's observations of the members: liveness, clocks, addresses and catch-up status.
+//! This node's observations of the members: liveness, distance, clocks, addresses and catch-up status.
 //!
 //! Membership itself is explicit in the cluster metadata (`state`), and is never inferred from these (Dynamo
 //! §4.8.1).
@@ -6,6 +6,7 @@
 pub(crate) mod addresses;
 pub(crate) mod caught_up;
 mod clocks;
+mod distances;
 pub(crate) mod incarnations;
 pub(crate) mod liveness;
 mod timeouts;
@@ -16,6 +17,7 @@ pub(crate) mod waiting;
 pub(crate) use addresses::Addresses;
 pub(crate) use caught_up::CaughtUp;
 pub(crate) use clocks::Clocks;
+pub(crate) use distances::Distances;
 pub(crate) use incarnations::Incarnations;
 pub(crate) use liveness::LivenessTable;
 pub(crate) use unheard::Unheard;
@@ -36,6 +38,7 @@ use crate::time::Instant;
 pub(crate) struct Members {
     pub(crate) me: NodeId,
     pub(crate) liveness: LivenessTable,
+    pub(crate) distances: Distances,
     pub(crate) caught_up: CaughtUp,
     pub(crate) clocks: Clocks,
     pub(crate) waiting: WaitingNodes,
@@ -65,6 +68,40 @@ impl Members {
     /// Whether a node answers, and is not to be spared.
     pub(crate) fn is_at_hand(&self, node: NodeId) -> bool {
         self.is_up(node) && !self.is_draining(node)
+    }
+
+    /// Takes the base round-trip time of a link.
+    pub(crate) fn set_round_trip(&mut self, node: NodeId, round_trip_us: u64) {
+        self.distances.set(node, round_trip_us);
+        self.find_farthest();
+    }
+
+    /// Has to follow every change of membership.
+    pub(crate) fn find_farthest(&mut self) {
+        self.distances.find_farthest(self.liveness.iter().map(|seen| seen.node));
+    }
+
+    /// The base round-trip time to a far node; zero for a near or unmeasured one.
+    pub(crate) fn round_trip_ms(&self, node: NodeId) -> u64 {
+        self.distances.round_trip_ms(node)
+    }
+
+    /// Whether a node is at another site.
+    pub(crate) fn is_far(&self, node: NodeId) -> bool {
+        self.round_trip_ms(node) > 0
+    }
+
+    /// The round-trip time to the farthest member; zero on a LAN.
+    pub(crate) fn farthest_ms(&self) -> u64 {
+        self.distances.farthest_ms()
+    }
+
+    /// What distance adds to a timeout for the responses of these nodes: one round trip, and one more for a lost packet.
+    pub(crate) fn allowance_ms(&self, nodes: impl IntoIterator<Item = NodeId>) -> u64 {
+        if self.farthest_ms() == 0 {
+            return 0;
+        }
+        2 * nodes.into_iter().map(|node| self.round_trip_ms(node)).max().unwrap_or(0)
     }
 
     /// Asks every member that answers whether it keeps hints for this node, until it keeps none (rule P7).

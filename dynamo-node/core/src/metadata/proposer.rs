@@ -196,12 +196,14 @@ impl Proposer {
         self.ballot.round = self.ballot.round.max(promised.round);
         self.stage = ProposerState::BackingOff;
         let (least_ms, spread_ms) = BACKOFF_MS;
-        let wait_ms = least_ms + cx.entropy.draw_below(spread_ms) as u64;
+        // The rival needs two round trips to finish.
+        let rival_ms = 2 * cx.farthest_ms;
+        let wait_ms = least_ms + rival_ms + cx.entropy.draw_below(spread_ms) as u64;
         self.again_at = cx.now.monotonic.plus_ms(wait_ms);
     }
 
     fn say(&mut self, cx: &mut Context<'_>) {
-        self.again_at = cx.now.monotonic.plus_ms(self.pause_ms);
+        self.again_at = cx.now.monotonic.plus_ms(self.pause_ms + cx.farthest_ms);
         if matches!(self.stage, ProposerState::Accepting { .. }) {
             self.pause_ms = (self.pause_ms * 2).min(AGAIN_MS_MAX);
         }

@@ -38,7 +38,7 @@ use crate::ids::{CallId, Ids};
 use crate::input::Input;
 use crate::look;
 use crate::membership::{
-    Addresses, CaughtUp, Clocks, Incarnations, LivenessTable, Members, Unheard, WaitingNodes,
+    Addresses, CaughtUp, Clocks, Distances, Incarnations, LivenessTable, Members, Unheard, WaitingNodes,
 };
 use crate::message::{Body, Progress};
 use crate::metadata::acceptor;
@@ -113,6 +113,7 @@ macro_rules! cx {
             me: &$node.me,
             boot: $node.boot,
             edition: $node.base.map(|base| base.edition),
+            farthest_ms: $node.members.farthest_ms(),
             is_draining: $node.members.draining_since.is_some(),
             config: &$node.config,
             ids: &mut $node.ids,
@@ -162,6 +163,7 @@ impl Node {
         let members = Members {
             me: me.node,
             liveness: LivenessTable::default(),
+            distances: Distances::default(),
             caught_up: CaughtUp::default(),
             clocks: Clocks::default(),
             waiting: WaitingNodes::default(),
@@ -243,6 +245,11 @@ impl Node {
     /// The wall clock that requests go by: this node's, unless most members disagree with it (rule P5).
     pub fn cluster_time(&self, now: Now) -> Timestamp {
         self.members.clocks.read(now)
+    }
+
+    /// The round-trip time to the farthest member, in milliseconds; zero on a LAN.
+    pub fn farthest_rtt_ms(&self) -> u64 {
+        self.members.farthest_ms()
     }
 
     /// Whether this node was told that it is no member any more.
@@ -353,6 +360,7 @@ impl Node {
                 self.members.liveness.unlinked(node, &mut cx!(self, now, effects));
                 self.unreachable(now, node, effects);
             }
+            Input::RoundTrip(node, round_trip_us) => self.members.set_round_trip(node, round_trip_us),
             Input::Load(load) => {
                 self.members.loads.insert(self.me.node, load);
             }
@@ -431,7 +439,7 @@ impl Node {
         if view!(self).is_none() {
             return;
         }
-        for node in self.members.liveness.tick(&mut cx!(self, now, effects)) {
+        for node in self.members.liveness.tick(&mut cx!(self, now, effects), &self.members.distances) {
             self.unreachable(now, node, effects);
         }
         let mut cx = cx!(self, now, effects);

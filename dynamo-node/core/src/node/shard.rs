@@ -132,6 +132,7 @@ impl Turn<'_> {
             me: &node.me,
             boot: node.boot,
             edition: node.base.map(|base| base.edition),
+            farthest_ms: node.members.farthest_ms(),
             is_draining: node.members.draining_since.is_some(),
             config: &node.config,
             ids,
@@ -269,8 +270,8 @@ fn hear(coordinator: &mut Coordinator, cx: &mut Context<'_>, view: View<'_>, fro
     match body {
         Body::Replicate(asked) => replica::take(cx, view, from, asked),
         Body::ReplicateEncoded(asked) => replica::take_encoded(cx, view, from, asked),
-        Body::Read { op, row, epoch, known, is_poll } => {
-            replica::read(cx, view, from, replica::Asked { op, row, epoch, known, is_poll });
+        Body::Read { op, row, epoch, known, is_poll, wants_digest } => {
+            replica::read(cx, view, from, replica::Asked { op, row, epoch, known, is_poll, wants_digest });
         }
         Body::AskVote(request) => replica::acceptor::ask(cx, view, from, *request),
         Body::Scan(asked) => replica::scan::read(cx, view, from, *asked),

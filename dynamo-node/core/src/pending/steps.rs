@@ -22,7 +22,15 @@ pub(crate) enum ReplicaStep {
     /// An acknowledgement.
     Store { to: NodeId, op: OpId, row: Row, stands_in_for: Option<NodeId>, outranked_by: Option<Stamp> },
     /// What is held of a row.
-    Read { to: NodeId, op: OpId, row: Row, known: Option<RecordHash>, standing: Standing, is_poll: bool },
+    Read {
+        to: NodeId,
+        op: OpId,
+        row: Row,
+        known: Option<RecordHash>,
+        standing: Standing,
+        is_poll: bool,
+        wants_digest: bool,
+    },
 }
 
 /// A vote that is owed to a proposer.

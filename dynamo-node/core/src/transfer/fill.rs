@@ -107,10 +107,11 @@ impl Fill {
         let is_source =
             |node: &&NodeId| **node != me && !state.is_lost(**node) && view.members.is_not_down(**node);
         let mut sources: Vec<NodeId> = placed.current.iter().filter(is_source).copied().collect();
-        // The first one sends nearly everything, so they take turns at being first.
+        // The first one sends nearly everything, so the near ones take turns at being first.
         sources.sort();
         let first = (partition.0 as usize).checked_rem(sources.len()).unwrap_or(0);
         sources.rotate_left(first);
+        sources.sort_by_key(|&source| view.members.is_far(source));
         let is_fenced = |source: NodeId| rules.skips_fence || view.version_of(source) >= placed.epoch;
         let is_lacking = |source: &NodeId| {
             !self.compared.contains(source) || (is_fenced(*source) && !self.fenced.contains(source))

@@ -42,6 +42,12 @@ pub struct PathStats {
     pub lost: u64,
     /// The largest UDP payload in use.
     pub mtu: u16,
+    /// UDP payload sent, MTU discovery included.
+    pub sent_bytes: u64,
+    /// The lowest round-trip time ever measured. It includes the peer's delay in acknowledging.
+    pub min_rtt: Duration,
+    /// The smoothed round-trip time, which includes queueing.
+    pub rtt: Duration,
 }
 
 /// What closes the connection when nobody holds it any more. The tasks hold the link, not this.
@@ -152,14 +158,17 @@ impl Connection {
         self.link().quinn.rtt()
     }
 
-    /// Packet loss and MTU.
+    /// Traffic, packet loss, round-trip times and MTU.
     pub fn path(&self) -> PathStats {
-        let path = self.link().quinn.stats().path;
+        let quinn::ConnectionStats { path, udp_tx, .. } = self.link().quinn.stats();
         PathStats {
             opened: self.link().opened,
             sent: path.sent_packets.saturating_sub(path.sent_plpmtud_probes),
             lost: path.lost_packets,
             mtu: path.current_mtu,
+            sent_bytes: udp_tx.bytes,
+            min_rtt: path.min_rtt,
+            rtt: path.rtt,
         }
     }
 

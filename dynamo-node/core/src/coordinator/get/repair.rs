@@ -48,6 +48,17 @@ impl Get {
         usize::from(quorum.n() - quorum.w().min(state.bucket_quorum(owners, self.row.bucket()).w()))
     }
 
+    /// Whether the latest write is so recent that it may still be on its way to a far owner. Its coordinator delivers it or keeps a
+    /// hint, so a repair would only send the value a second time.
+    fn may_be_in_flight(&self, cx: &Context<'_>, view: View<'_>, merged: &Record, owner: NodeId) -> bool {
+        if self.is_for_repair || !view.members.is_far(owner) {
+            return false;
+        }
+        // The write may have come from any site, and the response took its time too.
+        let window_ms = cx.config.hedge_after_ms + 2 * cx.farthest_ms + view.members.round_trip_ms(owner);
+        merged.clock.entries().any(|(_, written)| written.0.abs_diff(cx.cluster_time.0) < window_ms)
+    }
+
     /// Dynamo §5, read repair: owners that answered with less are sent the merge of everything that was answered.
     pub(super) fn repair(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         let Some(merged) = self.merged.take().filter(|merged| !merged.is_empty()) else { return };
@@ -58,7 +69,8 @@ impl Get {
         let newest = agreed.or_else(|| Some(merged.hash()));
         let me = cx.me.node;
         for &owner in &self.list.readers {
-            let is_stale = self.answers.get(&owner).is_some_and(|answer| *answer != newest);
+            let is_stale = self.answers.get(&owner).is_some_and(|answer| *answer != newest)
+                && !self.may_be_in_flight(cx, view, &merged, owner);
             let refills = self.unreadable.contains(&owner) && self.lacks_nothing(view);
             // The partition may have been given up here while the last answers were awaited: what is taken in now would lie about for
             // good, and come back with the partition.

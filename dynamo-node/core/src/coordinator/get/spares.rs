@@ -8,18 +8,23 @@ use super::super::lean::Lean;
 use super::Get;
 use crate::context::Context;
 use crate::ids::OpId;
+use crate::view::View;
 
 impl Get {
-    /// Keeps all but the quickest back, if this is an ordinary get of owners that are all asked. Nobody else has been asked yet.
-    pub(in crate::coordinator) fn leave_spares(&mut self, lean: &Lean) {
+    /// Keeps all but the nearest and quickest back, if this is an ordinary get of owners that are all asked. Nobody else has been asked yet.
+    pub(in crate::coordinator) fn leave_spares(&mut self, view: View<'_>, lean: &Lean) {
         let are_owners = self.others.iter().all(|target| target.stands_in_for.is_none());
         let is_whole = are_owners && self.others.len() + 1 == self.list.readers.len();
         // One at least, so that a stale copy here is still noticed.
         let asked = usize::from(self.tally.needed()).saturating_sub(1).max(1);
         let is_ordinary = self.hedge_at.is_some() && !self.is_for_repair && !self.log.is_kept();
         if is_whole && is_ordinary && asked < self.others.len() {
-            self.others.sort_by_key(|target| Reverse(lean.was_quick(target.node)));
+            self.others.sort_by_key(|target| {
+                (view.members.is_far(target.node), Reverse(lean.was_quick(target.node)))
+            });
             self.spares = self.others.drain(asked..).collect();
+            // A round trip and a quarter for jitter: a hedge is cheaper than waiting for a retransmission.
+            self.spares_at = self.spares_at.plus_ms(self.allowance_ms(view) * 5 / 8);
         }
     }
 
@@ -29,7 +34,7 @@ impl Get {
     }
 
     /// Asks the spares if they are needed, and awaits them no more once it is clear that they are not.
-    pub(super) fn consider_spares(&mut self, cx: &mut Context<'_>, op: OpId) {
+    pub(super) fn consider_spares(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         if self.spares.is_empty() {
             return;
         }
@@ -44,7 +49,7 @@ impl Get {
             self.others.extend_from_slice(&spares);
             // If not, the others are still to be asked, and the spares with them.
             if self.hedge_at.is_none() {
-                self.read_at(cx, op, |node| spares.iter().any(|spare| spare.node == node));
+                self.read_at(cx, view, op, |node| spares.iter().any(|spare| spare.node == node));
             }
         } else if awaited == 0 {
             self.spares.drain(..).for_each(|spare| self.tally.discount(spare.node));

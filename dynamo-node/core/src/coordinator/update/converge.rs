@@ -162,7 +162,8 @@ impl Converge {
         let is_likely =
             owners_up.count() >= usize::from(self.settings.quorums.for_list(view.state(), owners).r());
         let half_ms = self.latest_deadline().since_ms(cx.now.monotonic).div_ceil(2);
-        let wait_ms = if is_likely { half_ms } else { half_ms.min(cx.config.reroute_after_ms) };
+        let wait_ms =
+            if is_likely { half_ms } else { half_ms.min(cx.config.reroute_after_ms + cx.farthest_ms) };
         let (op, deadline) = (cx.ids.operation(), cx.now.monotonic.plus_ms(wait_ms.max(1)));
         let (get, step) =
             Get::for_update(cx, view, op, (&self.row, self.settings), deadline, self.is_traced());

@@ -81,7 +81,7 @@ impl Delegate {
             (Event::Voted { from, reply }, None) if self.probed.contains(&from) => {
                 self.probed.retain(|&node| node != from);
                 if self.is_convergent || matches!(reply.vote, KeyVote::Granted { .. }) {
-                    self.send(cx, op, from)
+                    self.send(cx, view, op, from)
                 } else {
                     self.ask_next(cx, view, op, false)
                 }
@@ -105,7 +105,7 @@ impl Delegate {
         is_alive: bool,
     ) -> Step {
         match self.untried.pop_front() {
-            Some(owner) if is_alive => return self.send(cx, op, owner),
+            Some(owner) if is_alive => return self.send(cx, view, op, owner),
             Some(owner) => {
                 let (row, question) = (self.row.clone(), Question::Probe);
                 let probe = VoteRequest { op, serial: 0, row, epoch: 0, stamped: 0, known: None, question };
@@ -117,13 +117,18 @@ impl Delegate {
         }
         let wait_ms =
             if self.untried.is_empty() { cx.config.suspect_after_ms } else { cx.config.reroute_after_ms };
-        self.wake = cx.now.monotonic.plus_ms(wait_ms).min(self.deadline);
+        // Otherwise a nearer owner would overtake the first, and the key would have two coordinators.
+        let allowance_ms = view.members.allowance_ms(self.probed.last().copied());
+        self.wake = cx.now.monotonic.plus_ms(wait_ms + allowance_ms).min(self.deadline);
         Step::Wait(self.wake)
     }
 
-    fn send(&mut self, cx: &mut Context<'_>, op: OpId, owner: NodeId) -> Step {
+    fn send(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, owner: NodeId) -> Step {
         let mut request = Box::new(self.request.clone());
-        request.timeout_ms = u32::try_from(self.deadline.since_ms(cx.now.monotonic)).unwrap_or(u32::MAX);
+        // A failure that wrote nothing has to be back in time, or the outcome would be unknown.
+        let left_ms = self.deadline.since_ms(cx.now.monotonic);
+        let travel_ms = view.members.round_trip_ms(owner).min(left_ms / 2);
+        request.timeout_ms = u32::try_from(left_ms - travel_ms).unwrap_or(u32::MAX);
         cx.send(owner, Body::Forward { op, request });
         self.untried.extend(self.probed.drain(..));
         (self.proposer, self.wake) = (Some(owner), self.deadline);

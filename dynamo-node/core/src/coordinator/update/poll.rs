@@ -118,7 +118,7 @@ impl Poll {
     }
 
     /// Asks those whose turn has come, and again those that are silent.
-    pub(super) fn ask(&mut self, cx: &mut Context<'_>, batch: &mut [Waiter]) {
+    pub(super) fn ask(&mut self, cx: &mut Context<'_>, view: View<'_>, batch: &mut [Waiter]) {
         let (me, now, phase) = (cx.me.node, cx.now.monotonic, self.phase());
         let Some(old) = self.lists.first() else { return };
         let asks_all =
@@ -133,6 +133,7 @@ impl Poll {
                 _ => false,
             };
             if is_due {
+                let wait_ms = wait_ms + view.members.allowance_ms([*node]);
                 // The local store always responds.
                 *status = Status::Asked(if *node == me { Instant(u64::MAX) } else { now.plus_ms(wait_ms) });
                 let mut request = Box::new(self.request.clone());

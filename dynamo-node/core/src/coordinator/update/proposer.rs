@@ -24,7 +24,7 @@ use crate::store::{HintBody, OpKind};
 use crate::time::Instant;
 use crate::view::View;
 
-/// Bounds on the duration of a phase, as the unit of backoff, in microseconds.
+/// Bounds on the duration of a phase, as the unit of backoff, in microseconds. Between sites it is a round trip at least.
 const PHASE_US_MIN: u64 = 1_000;
 const PHASE_US_MAX: u64 = 50_000;
 
@@ -32,7 +32,7 @@ const PHASE_US_MAX: u64 = 50_000;
 const STALLS_MAX: u32 = 4;
 const STALL_US: u64 = 100_000;
 
-/// The longest that a winner's response waits for those of the losers.
+/// The longest that a winner's response waits for those of the losers, besides their round trip between sites.
 const HOLD_MS_MAX: u64 = 50;
 
 #[derive(Debug, Default)]
@@ -164,7 +164,7 @@ impl Proposer {
                 State::Polling(poll) if poll.is_won(cx) => self.won(cx, view, *poll),
                 State::Polling(poll) if poll.is_lost() => self.stall(cx, view, &poll, &poll.failure(view)),
                 State::Polling(mut poll) => {
-                    poll.ask(cx, &mut self.batch);
+                    poll.ask(cx, view, &mut self.batch);
                     let wake = poll.wake().map_or(self.deadline, |wake| wake.min(self.deadline));
                     self.state = State::Polling(poll);
                     return Step::Wait(wake);
@@ -386,7 +386,7 @@ impl Proposer {
         }
         self.release(cx, view);
         let is_contended = !winners.is_empty() && self.queue.iter().any(Waiter::is_swap);
-        (self.held, self.held_until) = (winners, cx.now.monotonic.plus_ms(HOLD_MS_MAX));
+        (self.held, self.held_until) = (winners, cx.now.monotonic.plus_ms(HOLD_MS_MAX + cx.farthest_ms));
         if !is_contended || self.deadline <= self.held_until {
             self.release(cx, view);
         }
@@ -414,8 +414,10 @@ impl Proposer {
     fn back_off(&mut self, cx: &mut Context<'_>, phase: RoundPhase) -> State {
         self.preemptions += 1;
         self.batch.iter_mut().for_each(|waiter| waiter.retries += 1);
-        let spread_us = (self.phase_us << self.preemptions.min(8)).min(8 * PHASE_US_MAX);
-        let pause_us = 2 * self.phase_us + cx.entropy.draw_u64() % spread_us;
+        let round_trip_us = cx.farthest_ms * 1_000;
+        let phase_us = self.phase_us.max(round_trip_us);
+        let spread_us = (phase_us << self.preemptions.min(8)).min(8 * PHASE_US_MAX + 2 * round_trip_us);
+        let pause_us = 2 * phase_us + cx.entropy.draw_u64() % spread_us;
         self.pause(cx, phase, pause_us)
     }
 

@@ -1,0 +1,120 @@
+//! Keeps values off far links when a get has no local record to compare with (rule P10).
+//!
+//! One replica, the *source*, supplies the value, and far ones send only its hash. A digest counts once the get has a record with
+//! that hash. If the source has another record, fails or is late, the value is fetched from a replica that sent the digest.
+
+use shared::id::NodeId;
+
+use super::{Get, Heard};
+use crate::context::Context;
+use crate::ids::OpId;
+use crate::message::{Held, Standing};
+use crate::record::RecordHash;
+use crate::time::Instant;
+use crate::view::View;
+
+#[derive(Debug, Default)]
+pub(super) struct Digests {
+    /// The source, and when it is late. `None`: everybody is asked for the value.
+    source: Option<(NodeId, Instant)>,
+    unmatched: Vec<Digest>,
+}
+
+/// A response whose record the get does not have yet.
+#[derive(Debug)]
+struct Digest {
+    from: NodeId,
+    hash: RecordHash,
+    standing: Standing,
+    stamped: u64,
+    is_fetched: bool,
+}
+
+impl Digests {
+    /// Its sender is still awaited.
+    pub(super) fn add(&mut self, from: NodeId, hash: RecordHash, standing: Standing, stamped: u64) {
+        if self.unmatched.iter().all(|digest| digest.from != from) {
+            self.unmatched.push(Digest { from, hash, standing, stamped, is_fetched: false });
+        }
+    }
+
+    pub(super) fn give_up_on_source(&mut self) {
+        self.source = None;
+    }
+
+    /// When to stop waiting for the source.
+    pub(super) fn fetch_at(&self) -> Option<Instant> {
+        self.source.filter(|_| !self.unmatched.is_empty()).map(|(_, late_at)| late_at)
+    }
+}
+
+impl Get {
+    /// Picks the nearest owner, unless the local read has answered. Traces and repairs want every record.
+    pub(super) fn choose_source(&mut self, cx: &Context<'_>, view: View<'_>) {
+        let (me, members) = (cx.me.node, view.members);
+        let has_local = self.known.is_some() || self.witnesses.contains(&me);
+        if cx.farthest_ms == 0 || has_local || self.is_for_repair || self.log.is_kept() {
+            return;
+        }
+        let is_asked = |owner: &NodeId| {
+            self.tally.awaits(*owner) && self.spares.iter().all(|spare| spare.node != *owner)
+        };
+        let owners = self.list.readers.iter().copied().filter(is_asked);
+        let nearest =
+            owners.min_by_key(|&owner| (!members.is_up(owner), members.round_trip_ms(owner), owner != me));
+        self.digests.source = nearest.map(|source| {
+            (source, cx.now.monotonic.plus_ms(cx.config.hedge_after_ms + members.allowance_ms([source])))
+        });
+    }
+
+    pub(super) fn wants_digest(&self, view: View<'_>, node: NodeId) -> bool {
+        let is_from_another = |(source, _)| source != node && self.tally.awaits(source);
+        self.digests.source.is_some_and(is_from_another) && view.members.is_far(node)
+    }
+
+    /// Counts the digests of records that have arrived, and fetches the others. Returns true like [`Self::hear`].
+    pub(super) fn match_digests(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> bool {
+        if self.digests.unmatched.is_empty() {
+            return false;
+        }
+        for digest in std::mem::take(&mut self.digests.unmatched) {
+            let Digest { from, hash, standing, stamped, .. } = digest;
+            if !self.tally.awaits(from) {
+                continue;
+            }
+            if !self.answers.values().any(|answer| *answer == Some(hash)) {
+                self.digests.unmatched.push(digest);
+            } else if self.hear(
+                cx,
+                view,
+                from,
+                Heard { held: Held::Digest(hash), hash: None, standing, stamped },
+            ) {
+                return true;
+            }
+        }
+        self.digests
+            .source
+            .take_if(|(source, late_at)| !self.tally.awaits(*source) || cx.now.monotonic >= *late_at);
+        if self.digests.source.is_none() {
+            self.fetch(cx, view, op);
+        }
+        false
+    }
+
+    /// Asks for each missing record once.
+    fn fetch(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
+        let unmatched = &mut self.digests.unmatched;
+        let mut fetched: Vec<_> =
+            unmatched.iter().filter(|digest| digest.is_fetched).map(|digest| digest.hash).collect();
+        let mut holders = Vec::new();
+        for digest in unmatched {
+            if !fetched.contains(&digest.hash) {
+                digest.is_fetched = true;
+                fetched.push(digest.hash);
+                holders.push(digest.from);
+            }
+        }
+        self.read_at(cx, view, op, |node| holders.contains(&node));
+    }
+}
