@@ -1,7 +1,8 @@
 //! Failover for updates, which nodes do not deduplicate (rules P17, P18).
 //!
 //! An update goes to one node at a time, and to the next only after a failure that wrote nothing. Silence
-//! leaves its outcome unknown, so a harmless probe first finds a node that is alive.
+//! leaves its outcome unknown, so a harmless probe first finds a node that is alive. Across sites that is the nearest one, which
+//! forwards the update to the key's coordinator.
 
 use std::time::Duration;
 
@@ -14,7 +15,7 @@ use tokio::time::{Instant, sleep_until};
 use crate::client::{Client, call, is_for_another};
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
 use crate::request::call::{Call, Completed, deadline_after, failed, verdict};
-use crate::request::route::{self, Candidate};
+use crate::request::route::Candidate;
 
 /// A node that completed an update this recently is not probed.
 const ALIVE_FOR: Duration = Duration::from_millis(20);
@@ -45,7 +46,7 @@ impl Client {
             .await
             .map_err(|node| failed(Failure::Busy { node }))?;
         let retry_until = deadline - settings.attempt_max.min((deadline - Instant::now()) / 4);
-        let nodes = route::owners_and_others(map, map.partitions.of(token));
+        let nodes = self.candidates(map, map.partitions.of(token));
         let mut failover =
             Failover { client: self, call: call(verb)?, nodes, deadline, retry_until, failures: Vec::new() };
         for round in 1.. {
@@ -101,7 +102,11 @@ impl Failover<'_> {
             return Ok(node.clone());
         }
         // Dead nodes must not use up the time for another round on the live ones.
-        let timeout = if self.failures.is_empty() { Duration::MAX } else { dispatcher.settings.attempt_max };
+        let timeout = if self.failures.is_empty() {
+            Duration::MAX
+        } else {
+            dispatcher.timeouts(Duration::MAX).to_answer
+        };
         let deadline = self.retry_until.min(deadline_after(timeout));
         Ok(self.client.ask_any(nodes.to_vec(), Verb::Map { known_version: u64::MAX }, deadline).await?.from)
     }

@@ -21,7 +21,6 @@ use crate::clock::now_ms;
 use crate::error::ClientError;
 use crate::options::{GetOptions, PutOptions};
 use crate::request::call::{Call, Completed};
-use crate::request::route;
 use crate::types::any_type;
 
 /// A request ends with the value that reaches so many bytes.
@@ -41,7 +40,8 @@ pub struct BatchWrite {
     pub options: PutOptions,
     /// Set it to write an existing version again, as [`Client::put_backdated`] does.
     pub origin: Option<Origin>,
-    /// Prefer the key's first owner as coordinator, as a single put does. Otherwise a write with a context may go to any owner.
+    /// Prefer the same coordinator as a single put: the first of the key's nearest owners. Otherwise a write with a context may
+    /// go to any of them.
     pub needs_first_owner: bool,
 }
 
@@ -140,7 +140,7 @@ impl Client {
         let timeout = writes.iter().map(|write| write.options.timeout.unwrap_or(default)).min();
         let (mut puts, mut items) = (Vec::new(), Vec::new());
         for BatchWrite { bucket, key, value, options, origin, needs_first_owner } in writes {
-            // A put without a context replaces a deletion only if its coordinator has seen it, as the first owner has.
+            // A put without a context replaces a deletion only if its coordinator has seen it, so both go to the same one.
             let suits_any_owner = options.context.is_some() && !needs_first_owner;
             let put = self.put_of(&bucket, &key, value, &options).await;
             let put = put.and_then(|(_, put)| Ok((request_id()?, self.stamping(origin), put)));
@@ -190,11 +190,13 @@ impl<'a> Batch<'a> {
     /// Uses few coordinators, because the writes of one share packets and syncs.
     fn groups(&self, items: Vec<Option<Routed>>) -> Vec<Group> {
         let (mut open, mut full) = (BTreeMap::new(), Vec::new());
+        let ranks = self.client.ranks(self.map);
         for (position, item) in items.into_iter().enumerate() {
             let Some(Routed { token, suits_any_owner, item }) = item else { continue };
             let owners = self.map.owners(self.map.partitions.of(token));
-            let in_use = owners.iter().find(|&&owner| suits_any_owner && open.contains_key(&Some(owner)));
-            let coordinator = in_use.or(owners.first()).copied();
+            let is_in_use = |owner| suits_any_owner && open.contains_key(&Some(owner));
+            let coordinator =
+                owners.iter().copied().min_by_key(|&owner| (ranks.of(owner), !is_in_use(owner)));
             let group = open.entry(coordinator).or_insert_with(|| Group {
                 token,
                 positions: Vec::new(),
@@ -215,8 +217,8 @@ impl<'a> Batch<'a> {
     }
 
     async fn send(&self, group: Group) -> Vec<(usize, Attempted)> {
-        // The coordinator is the first owner of the group's first key.
-        let nodes = route::owners_and_others(self.map, self.map.partitions.of(group.token));
+        // The coordinator is the nearest owner of the group's first key.
+        let nodes = self.client.candidates(self.map, self.map.partitions.of(group.token));
         // Half of the time is left for retries.
         let deadline = self.deadline - (self.deadline - Instant::now()) / 2;
         let call =

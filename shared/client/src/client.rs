@@ -11,7 +11,7 @@ use shared::error::{Failure, Outcome};
 use shared::id::{BucketId, Name, RequestId};
 use shared::key::{Key, Value};
 use shared::map::ClusterMap;
-use shared::token::Token;
+use shared::token::{PartitionId, Token};
 use shared::wire::Plane;
 use shared::wire::client::{Get, Got, Put, Written};
 use shared::wire::rpc::{Answer, Options, Origin, Stamping, Verb};
@@ -22,8 +22,9 @@ use crate::clock::{now_ms, now_us};
 use crate::error::ClientError;
 use crate::near::near;
 use crate::options::{DeleteOptions, GetOptions, PutOptions};
-use crate::profile::Profile;
+use crate::profile::{Profile, zone_from_environment};
 use crate::request::call::{Call, Completed, Dispatcher, deadline_after, failed};
+use crate::request::distance::Ranks;
 use crate::request::route::{self, Candidate};
 use crate::settings::Settings;
 
@@ -59,6 +60,8 @@ impl Client {
     }
 
     /// Connects through any of the seed addresses (`host:port`) and fetches the cluster map.
+    ///
+    /// If `DYNAMO_ZONE` is set, the client [prefers that zone](Self::prefer_zone).
     pub async fn connect_with(
         addresses: &[String],
         credentials: &Credentials,
@@ -77,10 +80,36 @@ impl Client {
             address: seeds.first().copied().unwrap_or(SocketAddr::from(([0, 0, 0, 0], 0))),
             reason: "the node did not return the cluster map".to_owned(),
         })?;
+        let connections = seeds.iter().filter_map(|&seed| dispatcher.pool.standing(seed, Plane::Client));
+        let seed_rtt = connections.map(|connection| connection.path().min_rtt).min();
+        dispatcher.distances.set_seed(seed_rtt.unwrap_or_default());
+        dispatcher.distances.find_nearest(dispatcher.pool.endpoint(), &map).await;
         let newest_version = AtomicU64::new(map.version);
         let map = RwLock::new(map);
         let refreshing = tokio::sync::Mutex::default();
-        Ok(Self { inner: Arc::new(Inner { dispatcher, seeds, map, newest_version, refreshing }) })
+        let client = Self { inner: Arc::new(Inner { dispatcher, seeds, map, newest_version, refreshing }) };
+        if let Some(zone) = zone_from_environment()?
+            && !client.prefer_zone(&zone)
+        {
+            tracing::warn!(%zone, "no member is in the preferred zone; using the nearest zone");
+        }
+        Ok(client)
+    }
+
+    /// Sends each request to a replica in this zone first, if the key has one. It applies to all clones of this client.
+    ///
+    /// Without it, the client finds the nearest zone by itself once zones are 5 ms of round-trip time apart. So set it to save
+    /// traffic between zones that are closer than that.
+    ///
+    /// Returns whether any member is in the zone. If none is, the preference has no effect until one joins.
+    pub fn prefer_zone(&self, zone: &Name) -> bool {
+        self.dispatcher().distances.prefer(zone.clone());
+        self.map().members.values().any(|member| member.zone == *zone)
+    }
+
+    /// The longest round-trip time between nodes, as they last reported it. It is zero on a LAN.
+    pub fn farthest_rtt(&self) -> Duration {
+        self.dispatcher().distances.farthest()
     }
 
     /// The cached cluster map.
@@ -281,7 +310,28 @@ impl Client {
         if let Some(latencies) = dispatcher.latencies(&call.verb) {
             latencies.sort(owners, Instant::now());
         }
-        self.run(Call { rounds_max, ..call }, candidates, deadline).await
+        self.run(Call { rounds_max, ..call }, self.nearest_first(map, partition, candidates), deadline).await
+    }
+
+    /// The nodes that could coordinate a request for a partition, the best first.
+    pub(crate) fn candidates(&self, map: &ClusterMap, partition: PartitionId) -> Vec<Candidate> {
+        self.nearest_first(map, partition, route::owners_and_others(map, partition))
+    }
+
+    /// On a LAN, owners stay ahead of other nodes. Across sites, an extra hop within the zone costs less than a distant owner.
+    fn nearest_first(
+        &self,
+        map: &ClusterMap,
+        partition: PartitionId,
+        mut nodes: Vec<Candidate>,
+    ) -> Vec<Candidate> {
+        let count = if self.farthest_rtt().is_zero() { map.owners(partition).len() } else { nodes.len() };
+        self.ranks(map).sort(nodes.get_mut(..count).unwrap_or_default());
+        nodes
+    }
+
+    pub(crate) fn ranks<'a>(&self, map: &'a ClusterMap) -> Ranks<'a> {
+        self.inner.ranks(map)
     }
 
     /// How long a request may queue under overload. Half of the time is left for the request itself.
@@ -299,7 +349,7 @@ impl Client {
         deadline: Instant,
     ) -> Result<Completed, ClientError> {
         let mut last = None;
-        for candidate in route::owners_and_others(map, map.partitions.of(token)) {
+        for candidate in self.candidates(map, map.partitions.of(token)) {
             match self.run(call.clone(), vec![candidate], deadline).await {
                 Err(error) if is_for_another(&error) && Instant::now() < deadline => last = Some(error),
                 ended => return ended,
@@ -355,6 +405,10 @@ impl Client {
 }
 
 impl Inner {
+    fn ranks<'a>(&self, map: &'a ClusterMap) -> Ranks<'a> {
+        self.dispatcher.distances.ranks(self.dispatcher.pool.endpoint(), map)
+    }
+
     fn version(&self) -> u64 {
         self.map.read().unwrap_or_else(PoisonError::into_inner).version
     }
@@ -364,7 +418,9 @@ impl Inner {
         let _only_one = self.refreshing.lock().await;
         let map = Arc::clone(&self.map.read().unwrap_or_else(PoisonError::into_inner));
         let seeds = self.seeds.iter().copied().map(Candidate::unnamed);
-        let mut candidates: Vec<Candidate> = first.into_iter().chain(route::members(&map)).collect();
+        let mut members = route::members(&map);
+        self.ranks(&map).sort(&mut members);
+        let mut candidates: Vec<Candidate> = first.into_iter().chain(members).collect();
         for seed in seeds {
             if candidates.iter().all(|candidate| candidate.address != seed.address) {
                 candidates.push(seed);

@@ -6,6 +6,7 @@
 //! [profile.dev]
 //! addresses = ["127.0.0.1:7401", "127.0.0.1:7402"]
 //! ca = "dev/ca.pem"
+//! zone = "eu-west"  # optional: see `Profiles::preferred_zone`
 //! admin = { cert = "dev/admin.pem", key = "dev/admin.key" }
 //! client = { cert = "dev/client.pem", key = "dev/client.key" }
 //!
@@ -17,6 +18,7 @@
 //! directory. The file holds no secrets, and loading it does not contact the cluster.
 
 mod edit;
+mod entry;
 
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File, OpenOptions};
@@ -27,16 +29,31 @@ use std::path::{Path, PathBuf};
 use dynamo_transport::{Credentials, CredentialsError, Role, files};
 use etcetera::BaseStrategy;
 use serde::{Deserialize, Serialize};
+use shared::error::Failure;
 use shared::id::Name;
 use shared::wire::Plane;
 
+use self::entry::Entry;
+use crate::error::ClientError;
 use crate::findings::Adjustments;
+use crate::request::call::failed;
 
 /// The environment variable that names another file of profiles.
 pub const CONFIG_VARIABLE: &str = "DYNAMO_CONFIG";
 
 /// The environment variable that names another profile than the current one.
 pub const PROFILE_VARIABLE: &str = "DYNAMO_PROFILE";
+
+/// The environment variable that names the zone whose nodes a client prefers.
+pub const ZONE_VARIABLE: &str = "DYNAMO_ZONE";
+
+/// The zone that [`ZONE_VARIABLE`] names, unless it is unset or empty.
+pub(crate) fn zone_from_environment() -> Result<Option<Name>, ClientError> {
+    let zone = std::env::var_os(ZONE_VARIABLE).filter(|zone| !zone.is_empty());
+    zone.map(|zone| zone.to_string_lossy().parse()).transpose().map_err(|error| {
+        failed(Failure::Refused { reason: format!("{ZONE_VARIABLE}: {error}; correct or unset it") })
+    })
+}
 
 /// The profiles cannot be read, written or used.
 #[derive(Debug, thiserror::Error)]
@@ -194,15 +211,14 @@ impl Profile {
 }
 
 /// The file, as it stands on the disk.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Contents {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     current: Option<Name>,
-    #[serde(default, skip_serializing_if = "Adjustments::is_empty")]
+    #[serde(default)]
     thresholds: Adjustments,
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    profile: BTreeMap<Name, Profile>,
+    #[serde(default)]
+    profile: BTreeMap<Name, Entry>,
 }
 
 /// The profiles in one file. Equality ignores formatting.
@@ -291,10 +307,17 @@ impl Profiles {
         Ok(())
     }
 
-    /// Adds a profile, or replaces the one of that name. The first one is current from then on.
+    /// Adds a profile, or replaces the one of that name except for its zone. The first one is current from then on.
     pub fn set(&mut self, name: Name, profile: Profile) {
         self.contents.current.get_or_insert_with(|| name.clone());
-        self.contents.profile.insert(name, profile);
+        let zone = self.contents.profile.remove(&name).and_then(|entry| entry.zone);
+        self.contents.profile.insert(name, Entry { profile, zone });
+    }
+
+    /// The zone to pass to [`Client::prefer_zone`](crate::Client::prefer_zone): the one that `DYNAMO_ZONE` names, else the
+    /// profile's `zone`. [`Profile`] does not carry it, so `Client::connect` alone honours only the variable.
+    pub fn preferred_zone(&self, name: &Name) -> Option<Name> {
+        zone_from_environment().ok().flatten().or_else(|| self.contents.profile.get(name)?.zone.clone())
     }
 
     /// Takes a profile out. If it was the current one, none is current from then on.
@@ -309,7 +332,7 @@ impl Profiles {
     /// The profile of that name, its paths absolute.
     pub fn get(&self, name: &Name) -> Result<Profile, ProfileError> {
         match self.contents.profile.get(name) {
-            Some(profile) => Ok(profile.clone().within(self.folder())),
+            Some(entry) => Ok(entry.profile.clone().within(self.folder())),
             None => Err(self.unknown(name.clone())),
         }
     }
@@ -328,7 +351,7 @@ impl Profiles {
     /// Every profile by name, its paths absolute.
     pub fn iter(&self) -> impl Iterator<Item = (&Name, Profile)> {
         let folder = self.folder();
-        self.contents.profile.iter().map(move |(name, profile)| (name, profile.clone().within(folder)))
+        self.contents.profile.iter().map(move |(name, entry)| (name, entry.profile.clone().within(folder)))
     }
 
     fn folder(&self) -> &Path {
@@ -428,7 +451,7 @@ mod tests {
             let added = after(&|profiles| profiles.set(name("three"), profile()));
             assert!(added.starts_with(&saved(FILE)) && added.contains("[profile.three]"), "{added}");
             let renewed = after(&|profiles| {
-                let one = profiles.contents.profile[&name("one")].clone();
+                let one = profiles.contents.profile[&name("one")].profile.clone();
                 profiles.set(name("one"), Profile { ca: "new.pem".into(), ..one });
             });
             assert_eq!(renewed, saved(&FILE.replace("'one.pem'", "\"new.pem\"")));

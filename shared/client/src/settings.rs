@@ -2,7 +2,12 @@
 
 use std::time::Duration;
 
+/// A coordinator may be silent for this many round trips: a conditional write is forwarded, and then has three phases.
+const ROUND_TRIPS_MAX: u32 = 4;
+
 /// Timeouts, retries and connection limits.
+///
+/// `attempt_max`, `dial_max` and `quiet_max` apply on a LAN. Over longer distances the client adds four round trips to each.
 #[derive(Debug, Clone)]
 pub struct Settings {
     /// The default total timeout of a request.
@@ -66,11 +71,12 @@ pub(crate) struct AttemptTimeouts {
 
 impl Settings {
     /// How long one node may take before the next is asked as well, with so much time left.
-    pub(crate) fn timeouts(&self, left: Duration) -> AttemptTimeouts {
-        let to_answer = self.attempt_max.min(left / 3);
+    pub(crate) fn timeouts(&self, left: Duration, round_trip: Duration) -> AttemptTimeouts {
+        let stretched = |timeout: Duration| timeout.saturating_add(round_trip * ROUND_TRIPS_MAX);
+        let to_answer = stretched(self.attempt_max).min(left / 3);
         AttemptTimeouts {
-            to_dial: self.dial_max.min(to_answer),
-            in_silence: self.quiet_max.min(to_answer),
+            to_dial: stretched(self.dial_max).min(to_answer),
+            in_silence: stretched(self.quiet_max).min(to_answer),
             to_answer,
         }
     }
@@ -89,12 +95,13 @@ mod tests {
     fn an_attempt_gets_a_third_of_what_is_left_and_no_more_than_its_bound() {
         let settings = Settings::default();
         let ms = Duration::from_millis;
-        let timeouts = |left| {
-            let AttemptTimeouts { to_dial, in_silence, to_answer } = settings.timeouts(left);
+        let timeouts = |left, round_trip| {
+            let AttemptTimeouts { to_dial, in_silence, to_answer } = settings.timeouts(left, round_trip);
             (to_dial, in_silence, to_answer)
         };
-        assert_eq!(timeouts(ms(10_000)), (ms(250), ms(250), ms(1000)));
-        assert_eq!(timeouts(ms(300)), (ms(100), ms(100), ms(100)));
+        assert_eq!(timeouts(ms(10_000), ms(0)), (ms(250), ms(250), ms(1000)));
+        assert_eq!(timeouts(ms(10_000), ms(300)), (ms(1450), ms(1450), ms(2200)));
+        assert_eq!(timeouts(ms(300), ms(0)), (ms(100), ms(100), ms(100)));
     }
 
     #[test]

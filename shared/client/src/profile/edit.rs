@@ -28,15 +28,19 @@ pub(super) fn changed(text: &str, before: &Contents, after: &Contents) -> Result
     for name in before.profile.keys().filter(|name| !after.profile.contains_key(name)) {
         profiles.remove(name.as_str());
     }
-    for (name, profile) in &after.profile {
-        if before.profile.get(name) == Some(profile) {
+    for (name, entry) in &after.profile {
+        let old = before.profile.get(name);
+        if old == Some(entry) {
             continue;
         }
         if profiles.get(name.as_str()).is_none() {
             profiles.insert(name.as_str(), Item::Table(Table::new()));
         }
         if let Some(table) = profiles.get_mut(name.as_str()).and_then(Item::as_table_like_mut) {
-            write(table, before.profile.get(name), profile);
+            write(table, old.map(|old| &old.profile), &entry.profile);
+            if entry.zone.is_none() {
+                table.remove("zone");
+            }
         }
     }
     Ok(document.to_string())

@@ -29,6 +29,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use crate::clock::{StampClock, now_ms};
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
 use crate::keys::ScanMemory;
+use crate::request::distance::Distances;
 use crate::request::failure_detector::FailureDetector;
 use crate::request::latency::Latencies;
 use crate::request::route::Candidate;
@@ -37,6 +38,9 @@ use crate::settings::{AttemptTimeouts, Settings};
 
 /// Subtracted from the node's timeout, so that its error arrives before the client's deadline.
 const WAY_BACK_MAX: Duration = Duration::from_millis(100);
+
+/// A read in a linearizable bucket takes two round trips between zones: to the proposer, and from there to a majority.
+const HEDGE_ROUND_TRIPS: u32 = 3;
 
 /// The longest pause that an overloaded node is granted.
 const OVERLOAD_PAUSE_MAX: Duration = Duration::from_secs(1);
@@ -49,6 +53,7 @@ const UPDATES_NEED_UPGRADE: &str = "conditional writes, counters, sets and maps 
 pub(crate) struct Dispatcher {
     pub(crate) pool: Pool,
     pub(crate) detector: Arc<FailureDetector>,
+    pub(crate) distances: Arc<Distances>,
     pub(crate) settings: Settings,
     pub(crate) throttle: Throttle,
     pub(crate) scans: ScanMemory,
@@ -103,8 +108,20 @@ impl Dispatcher {
     /// One that knows nothing of any node yet.
     pub(crate) fn new(pool: Pool, settings: Settings) -> Self {
         let (gets, puts) = (Latencies::default(), Latencies::default());
-        let (detector, throttle, scans, clock, sent_once, last_updates) = Default::default();
-        Self { pool, detector, settings, throttle, scans, clock, sent_once, last_updates, gets, puts }
+        let (detector, distances, throttle, scans, clock, sent_once, last_updates) = Default::default();
+        Self {
+            pool,
+            detector,
+            distances,
+            settings,
+            throttle,
+            scans,
+            clock,
+            sent_once,
+            last_updates,
+            gets,
+            puts,
+        }
     }
 
     /// When each node last completed an update.
@@ -141,6 +158,9 @@ impl Dispatcher {
         let is_read = matches!(call.verb, Verb::Get(_));
         let now = Instant::now();
         let late_after = is_read.then(|| self.gets.late_after(&state.candidates)).flatten();
+        // Most reads may be answered within one zone. That does not make one late that has to cross zones.
+        let late_after =
+            late_after.map(|late_after| late_after.max(self.distances.farthest() * HEDGE_ROUND_TRIPS));
         let mut hedge_at = late_after.map(|late_after| now + late_after).filter(|at| *at < deadline);
         let mut timer = pin!(sleep_until(deadline));
         loop {
@@ -170,6 +190,11 @@ impl Dispatcher {
         }
     }
 
+    /// The timeouts of one attempt, with so much time left.
+    pub(crate) fn timeouts(&self, left: Duration) -> AttemptTimeouts {
+        self.settings.timeouts(left, self.distances.round_trip())
+    }
+
     /// Records a response. A draining node is tried last from now on.
     fn heard(&self, address: SocketAddr, is_draining: bool) {
         self.detector.answered(address);
@@ -196,7 +221,7 @@ impl Dispatcher {
 
     /// Probes a suspected node in the background, if a probe is due.
     fn probe(&self, node: SocketAddr, now: Instant) {
-        let deadline = deadline_after(self.settings.attempt_max);
+        let deadline = deadline_after(self.timeouts(Duration::MAX).to_answer);
         if !self.detector.take_probe(node, now, deadline) {
             return;
         }
@@ -342,7 +367,7 @@ impl<'a> CallState<'a> {
         }
         self.note_silence(now);
         let Some(candidate) = self.ahead.pop_front() else { return self.next_round(now) };
-        let timeouts = self.dispatcher.settings.timeouts(self.deadline.saturating_duration_since(now));
+        let timeouts = self.dispatcher.timeouts(self.deadline.saturating_duration_since(now));
         self.next_at = now + timeouts.to_dial.min(timeouts.in_silence);
         let sent = Arc::<OnceLock<Sent>>::default();
         let (pool, address) = (&self.dispatcher.pool, candidate.address);
@@ -431,6 +456,9 @@ impl<'a> CallState<'a> {
         let sent = in_flight.is_sent();
         let candidate = in_flight.candidate;
         self.reached |= sent;
+        if let Ok(response) = &went {
+            self.dispatcher.distances.reported(response.farthest_rtt_ms);
+        }
         match went {
             Ok(Response { state_version, is_draining, result: Ok(answer), wall_ms, .. }) => {
                 if let Some(wall_ms) = wall_ms {

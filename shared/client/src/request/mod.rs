@@ -1,6 +1,7 @@
 //! The request path: routing, failover, hedging and overload control.
 
 pub(crate) mod call;
+pub(crate) mod distance;
 mod failure_detector;
 mod latency;
 pub(crate) mod route;

@@ -12,15 +12,17 @@ pub(crate) struct Candidate {
     pub(crate) address: SocketAddr,
     /// What people call it; its address where that is not known.
     pub(crate) name: String,
+    /// `None` for a seed.
+    pub(crate) node: Option<NodeId>,
 }
 
 impl Candidate {
-    fn of(member: &Member) -> Self {
-        Self { address: member.address, name: member.name.as_str().to_owned() }
+    fn of((&node, member): (&NodeId, &Member)) -> Self {
+        Self { address: member.address, name: member.name.as_str().to_owned(), node: Some(node) }
     }
 
     pub(crate) fn unnamed(address: SocketAddr) -> Self {
-        Self { address, name: address.to_string() }
+        Self { address, name: address.to_string(), node: None }
     }
 }
 
@@ -51,11 +53,11 @@ pub(crate) fn owners_and_others(map: &ClusterMap, partition: PartitionId) -> Vec
 
 /// Every member.
 pub(crate) fn members(map: &ClusterMap) -> Vec<Candidate> {
-    map.members.values().map(Candidate::of).collect()
+    map.members.iter().map(Candidate::of).collect()
 }
 
 fn named(map: &ClusterMap, nodes: &[NodeId]) -> Vec<Candidate> {
-    nodes.iter().filter_map(|node| map.members.get(node)).map(Candidate::of).collect()
+    nodes.iter().filter_map(|node| map.members.get_key_value(node)).map(Candidate::of).collect()
 }
 
 #[cfg(test)]
