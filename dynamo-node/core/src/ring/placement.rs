@@ -1,7 +1,9 @@
 //! Assigns replicas to nodes (rule P13). The result is deterministic and independent of the members' order.
 //!
-//! Each list has N distinct nodes in as many zones as possible. Subject to that, each node holds its weighted
-//! share to within one replica. These steps look for the valid ring with the fewest moves:
+//! Each list has N distinct nodes in as many zones as possible, and a minority in every zone if the zones allow
+//! it. Subject to that, each node holds its weighted share to within one replica.
+//!
+//! These steps look for the valid ring with the fewest moves:
 //!
 //! 1. `quota` computes each member's share.
 //! 2. `layout` keeps the previous assignments that are still valid.

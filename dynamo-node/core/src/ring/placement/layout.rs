@@ -1,7 +1,7 @@
 //! The working assignment during placement, and which member may take which slot.
 //!
 //! Slots may be empty. A list never has a member twice, nor so many of one zone that it could not reach the
-//! maximum zone spread.
+//! maximum zone spread, nor more than [`Members::zone_replicas_max`].
 
 use shared::id::NodeId;
 
@@ -18,6 +18,8 @@ pub(super) struct Layout<'a> {
     n: usize,
     /// How many places of a list may lie in a zone that the list has already.
     doubles_max: usize,
+    /// How many may lie in one zone.
+    zone_max: usize,
     places: Table<usize>,
     /// The places that each member holds.
     held: Vec<Vec<usize>>,
@@ -45,6 +47,7 @@ impl<'a> Layout<'a> {
             before,
             n,
             doubles_max: n - n.min(members.by_zone().len()),
+            zone_max: members.zone_replicas_max(n),
             places: Table::filled(NOBODY, before.len() * n),
             held: vec![Vec::new(); members.len()],
             rank: Table::filled(0, before.len() * n),
@@ -92,16 +95,19 @@ impl<'a> Layout<'a> {
     /// holds most beyond its quota.
     fn worst(&self, list: &[usize], held: &Table<usize>, quotas: &Quotas) -> Option<usize> {
         let too_many = list.iter().filter(|&&member| member != NOBODY).count() > self.n;
-        let too_near = doubles(self.members, list, NOBODY) > self.doubles_max;
-        if !too_many && !too_near {
+        let of_zone = |member: usize| in_zone(self.members, list, NOBODY, self.members.zone(member));
+        // The members of a zone with more than so many places break a rule.
+        let zone_max = if present(list, NOBODY).any(|member| of_zone(member) > self.zone_max) {
+            self.zone_max
+        } else if doubles(self.members, list, NOBODY) > self.doubles_max {
+            1
+        } else if too_many {
+            0
+        } else {
             return None;
-        }
-        let is_double = |member: usize| {
-            let zone = self.members.zone(member);
-            list.iter().filter(|&&other| other != NOBODY && self.members.zone(other) == zone).count() > 1
         };
         let present = list.iter().copied().enumerate().filter(|&(_, member)| member != NOBODY);
-        let breaking = present.filter(|&(_, member)| !too_near || is_double(member));
+        let breaking = present.filter(|&(_, member)| of_zone(member) > zone_max);
         breaking
             .max_by_key(|&(position, member)| (quotas.fullness(member, held.at(member)), position))
             .map(|(position, _)| position)
@@ -175,8 +181,8 @@ impl<'a> Layout<'a> {
     /// A list with a place free: an empty one, or the one of a member who would leave ([`NOBODY`]: none would).
     pub(super) fn gap(&self, partition: usize, leaving: usize) -> Gap<'_> {
         let list = self.list(partition);
-        let room = self.doubles_max > 0 && doubles(self.members, list, leaving) < self.doubles_max;
-        Gap { members: self.members, list, leaving, room }
+        let may_double = self.doubles_max > 0 && doubles(self.members, list, leaving) < self.doubles_max;
+        Gap { members: self.members, list, leaving, zone_max: if may_double { self.zone_max } else { 1 } }
     }
 
     /// Gives a place to a member, in place of whoever holds it.
@@ -248,14 +254,14 @@ pub(super) struct Gap<'a> {
     members: &'a Members,
     list: &'a [usize],
     leaving: usize,
-    /// Whether a zone may be there once more.
-    room: bool,
+    /// A zone with fewer places than this may take it.
+    zone_max: usize,
 }
 
 impl Gap<'_> {
     /// Whether somebody of this zone may take the place.
     pub(super) fn takes_zone(&self, zone: usize) -> bool {
-        self.room || !present(self.list, self.leaving).any(|member| self.members.zone(member) == zone)
+        in_zone(self.members, self.list, self.leaving, zone) < self.zone_max
     }
 
     /// Whether a member of a zone that may take the place may do so itself.
@@ -279,6 +285,11 @@ fn doubles(members: &Members, list: &[usize], leaving: usize) -> usize {
     let present =
         list.iter().copied().enumerate().filter(|&(_, member)| member != NOBODY && member != leaving);
     present.filter(is_double).count()
+}
+
+/// How many places of a list lie in a zone.
+fn in_zone(members: &Members, list: &[usize], leaving: usize, zone: usize) -> usize {
+    present(list, leaving).filter(|&member| members.zone(member) == zone).count()
 }
 
 /// The members of a list but for one.

@@ -72,6 +72,14 @@ impl Members {
         self.by_zone.get(zone).map_or(0, Vec::len)
     }
 
+    /// The most of a list's `n` replicas that one zone may hold: a minority if the zones are large enough, so that a majority
+    /// survives the loss of any.
+    pub(super) fn zone_replicas_max(&self, n: usize) -> usize {
+        let minority = n.saturating_sub(1) / 2;
+        let places: usize = self.by_zone.iter().map(|zone| zone.len().min(minority)).sum();
+        if places >= n { minority } else { n }
+    }
+
     /// A member's zone.
     pub(super) fn zone(&self, member: usize) -> usize {
         self.zones.at(member)

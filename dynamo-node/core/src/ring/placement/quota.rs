@@ -1,7 +1,7 @@
 //! Computes how many replicas each member should hold: its weighted share of Q*N, within bounds.
 //!
-//! A member holds at most Q. A zone holds at most Q if there are N zones or more, and otherwise at least Q.
-//! Any excess is shared by weight. Such quotas are always feasible: the uniform fractional assignment is a
+//! A member holds at most Q. A zone holds at most Q if there are N zones or more, and otherwise at least Q,
+//! and at most its limit on each list. Any excess is shared by weight. Such quotas are always feasible: the uniform fractional assignment is a
 //! flow, so an integral one exists.
 
 use super::members::Members;
@@ -64,13 +64,13 @@ impl Quotas {
     }
 }
 
-/// What a zone of so many members can hold, of so many zones.
-fn bounds(members: usize, zones: usize, n: usize, cap: u128) -> Bounds {
+/// What a zone can hold that may have so many replicas of a partition, of so many zones.
+fn bounds(replicas_max: usize, zones: usize, n: usize, cap: u128) -> Bounds {
     if zones >= n {
         return Bounds { least: 0, most: cap };
     }
     // Every list spans all zones, so each of the others takes a place at least.
-    let places = members.min(n - zones + 1);
+    let places = replicas_max.min(n - zones + 1);
     Bounds { least: cap, most: places as u128 * cap }
 }
 
@@ -142,7 +142,9 @@ fn weights(members: &Members, zone: &[usize]) -> Vec<u128> {
 /// What zones can hold, and every member's ideal within that.
 fn ideals(members: &Members, partitions: usize, n: usize) -> (Vec<Bounds>, Vec<Ideal>) {
     let (cap, zones) = (partitions as u128, members.by_zone());
-    let bounds: Vec<Bounds> = zones.iter().map(|zone| bounds(zone.len(), zones.len(), n, cap)).collect();
+    let most = members.zone_replicas_max(n);
+    let bounds: Vec<Bounds> =
+        zones.iter().map(|zone| bounds(zone.len().min(most), zones.len(), n, cap)).collect();
     let levels = levels(members, &bounds, cap, n as u128 * cap);
     let weights = members.weights().iter().enumerate();
     let ideal = |(member, &weight)| ideal(weight, levels.get(members.zone(member)).copied(), cap);

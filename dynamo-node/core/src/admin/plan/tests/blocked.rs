@@ -107,3 +107,23 @@ fn paused_transfers_are_mentioned() {
     fixture.limits.is_paused = true;
     assert!(fixture.plan(&[leave(1)]).warnings.iter().any(|warning| warning.contains("paused")));
 }
+
+#[test]
+fn a_plan_warns_if_one_zone_holds_a_quorum_or_the_metadata_majority() {
+    let warnings = |zones: &[&str], replicas| {
+        let mut fixture = Fixture::of(zones.len() as u64, 16, (3, 2, 2));
+        fixture = (1..).zip(zones).fold(fixture, |fixture, (node, zone)| fixture.in_zone(node, zone));
+        fixture.replicas = replicas;
+        let mut warnings = fixture.plan(&[]).warnings;
+        warnings.retain(|warning| warning.starts_with("losing zone"));
+        warnings
+    };
+    assert!(warnings(&["a", "b", "c", "a", "b", "c"], None).is_empty());
+    assert!(warnings(&["a", "b", "c", "a", "b", "c", "a", "b", "c"], Some(5)).is_empty());
+    assert!(warnings(&["a", "a", "a"], None).is_empty(), "one zone leaves no choice");
+    let two_sites = warnings(&["a", "b", "a", "b"], None);
+    assert!(two_sites[0].contains("a or b would leave up to 8 of 16 partitions"), "{two_sites:?}");
+    assert!(two_sites[1].contains("a or b would lose the metadata majority (3 of 4"), "{two_sites:?}");
+    let uneven = warnings(&["a", "a", "a", "b", "c"], None);
+    assert!(matches!(&uneven[..], [only] if only.contains("zone a would lose the metadata")), "{uneven:?}");
+}

@@ -35,7 +35,14 @@ pub(super) fn zones(members: &[Candidate]) -> BTreeSet<&Name> {
     members.iter().map(|member| &member.zone).collect()
 }
 
-/// N distinct members on every list, of as many zones as there can be.
+/// The most replicas of a partition that a zone may hold: a minority, if a list can be made so.
+pub(super) fn zone_max(members: &[Candidate], n: u8) -> u8 {
+    let minority = usize::from((n - 1) / 2);
+    let of_zone = |zone: &Name| members.iter().filter(|member| member.zone == *zone).take(minority).count();
+    if zones(members).into_iter().map(of_zone).sum::<usize>() >= usize::from(n) { (n - 1) / 2 } else { n }
+}
+
+/// N distinct members on every list, of as many zones as there can be, and not too many of any.
 pub(super) fn keeps_the_rules(ring: &Ring, members: &[Candidate], n: u8) -> Result<(), TestCaseError> {
     let zone_of: BTreeMap<NodeId, &Name> = members.iter().map(|member| (member.node, &member.zone)).collect();
     for list in ring.lists() {
@@ -44,6 +51,9 @@ pub(super) fn keeps_the_rules(ring: &Ring, members: &[Candidate], n: u8) -> Resu
         prop_assert_eq!((list.len(), nodes.len()), (usize::from(n), usize::from(n)));
         let spanned: BTreeSet<_> = list.iter().map(|node| zone_of[node]).collect();
         prop_assert_eq!(spanned.len(), zones(members).len().min(usize::from(n)), "{:?}", list);
+        let fullest =
+            spanned.iter().map(|&zone| list.iter().filter(|node| zone_of[node] == zone).count()).max();
+        prop_assert!(fullest <= Some(zone_max(members, n).into()), "{:?}", list);
     }
     Ok(())
 }
@@ -98,6 +108,7 @@ pub(super) fn count(number: usize) -> f64 {
 /// The ideal shares, in replicas, as the definition has it and by bisection: everybody's share is its weight times one
 /// level, none above a replica of each partition; a zone beyond its bounds has a level of its own.
 pub(super) fn ideal(members: &[Candidate], partitions: usize, n: u8) -> BTreeMap<NodeId, f64> {
+    let most = f64::from(zone_max(members, n));
     let (cap, n, zone_count) = (count(partitions), f64::from(n), count(zones(members).len()));
     let share = |member: &Candidate, level: f64| (f64::from(member.weight) * level).min(cap);
     let of_zone =
@@ -108,7 +119,7 @@ pub(super) fn ideal(members: &[Candidate], partitions: usize, n: u8) -> BTreeMap
         if zone_count >= n {
             (0.0, cap)
         } else {
-            (cap, cap * count(of_zone(zone).len()).min(n - zone_count + 1.0))
+            (cap, cap * count(of_zone(zone).len()).min(n - zone_count + 1.0).min(most))
         }
     };
     let bounded = |zone: &Name, level: f64| {

@@ -156,6 +156,26 @@ proptest! {
 proptest! {
     #![proptest_config(config(60))]
 
+    #[test]
+    fn no_zone_gets_a_majority_of_five_or_more_replicas_if_the_others_are_large_enough(
+        members in proptest::collection::vec((0..4_u8, 1..5_u32), 7..14),
+        factors in proptest::collection::vec(3..8_u8, 1..4),
+    ) {
+        let members: Vec<Candidate> =
+            members.iter().zip(1..).map(|(&(zone, weight), node)| candidate(node, zone, weight)).collect();
+        // Placed without regard to zones, so that its lists break the rule.
+        let anywhere: Vec<Candidate> = members.iter().map(|member| candidate(member.node.0, 0, 1)).collect();
+        let mut ring = place(&anywhere, shared::token::Partitions::new(16).unwrap(), 5).unwrap();
+        for n in factors {
+            let after = rearrange(&ring, &members, n).unwrap();
+            keeps_the_rules(&after.ring, &members, n)?;
+            is_balanced(&after, &members, n)?;
+            let fewest = fewest_moves(&ring, &members, n, &after.quotas).unwrap();
+            prop_assert!(after.replicas_moved <= fewest + 4, "{} moved, {} would do", after.replicas_moved, fewest);
+            ring = after.ring;
+        }
+    }
+
     /// Where a zone is on nearly every list, no ring can be ready for every change at the bound: a list that lacks the zone
     /// must get it, and lost the leaving node only if the two happened to meet. Elsewhere the bound is met.
     #[test]

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use shared::id::{Name, NodeId};
 
 use super::super::Candidate;
+use super::check::zone_max;
 use crate::ring::Ring;
 
 /// What it is worth that a list reaches a zone, where every list must reach all: more than all moves together.
@@ -74,7 +75,7 @@ pub(super) fn fewest_moves(
     quotas: &BTreeMap<NodeId, u32>,
 ) -> Option<u32> {
     let zones: BTreeSet<&Name> = members.iter().map(|member| &member.zone).collect();
-    let n = i64::from(n);
+    let (n, most) = (i64::from(n), i64::from(zone_max(members, n)));
     let zone_count = i64::try_from(zones.len()).unwrap();
     let mut network = Network::default();
     let (source, sink) = (network.node(), network.node());
@@ -89,7 +90,7 @@ pub(super) fn fewest_moves(
             let in_zone = network.node();
             let must = zone_count < n;
             network.edge(partition, in_zone, 1, if must { -REACHED } else { 0 });
-            network.edge(partition, in_zone, (n - zone_count).max(0), 0);
+            network.edge(partition, in_zone, (n - zone_count).clamp(0, most - 1), 0);
             for (member, &node) in members.iter().zip(&nodes).filter(|(member, _)| member.zone == **zone) {
                 network.edge(in_zone, node, 1, i64::from(!list.contains(&member.node)));
             }
