@@ -3,6 +3,7 @@
 use std::fs::{self, File};
 use std::path::Path;
 use std::process::Command;
+use std::sync::atomic::Ordering::Relaxed;
 
 use dynamo_core::store::{LaneOp, OpKind, StoreOp};
 use dynamo_testkit::prerequisite::skip;
@@ -45,13 +46,20 @@ fn on_a_small_disk(test: &str, mib: u32, run: impl FnOnce(&Path)) {
     assert!(ended.status.success() && said.contains(" 1 passed"), "{said}");
 }
 
-/// Takes what is free on a disk, but for so many bytes, when nothing is compacted that was promised some of
-/// it.
-fn take_all_but(disk: &Path, left_bytes: u64, engine: &Engine) {
+/// Takes what is free on a disk, but for so many bytes, once no flush or compaction is running or due. One that was granted
+/// its space before would run into the full disk, and stop the engine.
+fn take_all_but(disk: &Path, left_bytes: u64, fixture: &Fixture) {
+    let state = &fixture.store.state;
+    let engine = &state.engine;
+    state.wants_seal.store(true, Relaxed);
+    // Memtables are flushed from half their limit on.
+    let is_small =
+        || !state.wants_seal.load(Relaxed) && engine.memtable_bytes() < config().memtable_bytes / 2;
+    await_condition("the memtables are sealed", is_small);
     let is_calm = || {
-        let is_due = |&space| engine.due(space, LEVEL0_TABLES_MAX).is_some();
+        let is_idle = |space| engine.is_flushed(space) && engine.due(space, LEVEL0_TABLES_MAX).is_none();
         let compaction = engine.compaction();
-        compaction.running == 0 && compaction.flushes_waiting == 0 && !Space::ALL.iter().any(is_due)
+        compaction.running == 0 && compaction.flushes_waiting == 0 && Space::ALL.into_iter().all(is_idle)
     };
     await_condition("everything is compacted", is_calm);
     take(disk, "other", left_bytes);
@@ -89,7 +97,7 @@ fn reclaiming_space_never_fills_the_disk() {
         let rows: Vec<_> = (0..6_000).map(|key| row(&format!("key {key}"))).collect();
         fill(&mut fixture, &rows);
         await_condition("the tables are written", || table_bytes(&dir.join("db")) > 45 * MIB);
-        take_all_but(disk, 30 * MIB, &fixture.store.state.engine);
+        take_all_but(disk, 30 * MIB, &fixture);
         drop_all(&mut fixture, 0..3_000);
         let state = &fixture.store.state;
         // What the reserve gives back may be just enough.
@@ -117,14 +125,17 @@ fn the_output_of_a_failed_compaction_is_deleted() {
         let bytes = || engine.table_bytes(Space::Objects);
         await_condition("the tables are written", || bytes() > 30 * MIB);
         let left_bytes = bytes() / 2;
-        take_all_but(disk, left_bytes, engine);
+        take_all_but(disk, left_bytes, &fixture);
         // As if somebody else had taken the room since it was looked at, and all that would be given back:
         // tables that were compacted away, and the reserve, which is not recreated on a disk so full.
         await_condition("no other tables are left", || holds_nothing_else(engine));
         fs::remove_file(dir.join("RESERVE")).unwrap();
         take(disk, "more", left_bytes);
         await_condition("there is room for a half of it", || engine.compact_all(Space::Objects).is_err());
-        await_condition("what it had written is gone", || holds_nothing_else(engine));
+        await_condition("what it had written is gone", || {
+            assert_eq!(fixture.store.state.poison.get(), None);
+            holds_nothing_else(engine)
+        });
         assert_eq!(fixture.rows().objects.len(), 5_000);
         assert!(fixture.poisoned.is_empty(), "{:?}", fixture.poisoned);
     });
