@@ -1,7 +1,9 @@
 //! Simulates one or two independent administrators who change the ring during faults.
 //!
 //! They stage and commit plans, and cancel, pause or throttle operations, through any member. After healing,
-//! the first one replaces or removes lost nodes and resumes transfers.
+//! the first one replaces or removes lost nodes, resumes transfers and restores the replication factor.
+
+mod replication;
 
 use std::collections::VecDeque;
 
@@ -11,6 +13,7 @@ use dynamo_core::input::Input;
 use shared::error::Failure;
 use shared::id::{BucketId, Name, OperationId, PlanId};
 use shared::wire::admin::{Admin, BucketExpects, BucketPatch, Commit, Done};
+use shared::wire::control::Command;
 use shared::wire::look::{Look, Seen};
 use shared::wire::plan::{Author, Change};
 use shared::wire::protocol::Protocol;
@@ -70,6 +73,9 @@ impl Government {
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Deed {
     Stage(Vec<Change>),
+    StageReplicas(Vec<Change>, u8),
+    /// Waits for a point of the running operation, and cancels it there.
+    Interrupt(replication::Point),
     Plan,
     Commit {
         insist: bool,
@@ -109,18 +115,28 @@ pub struct Administrators {
     all: Vec<Administrator>,
     /// Whether everything is healed, and only what is left open is done.
     is_tidying: bool,
+    /// Whether they may still stop machines.
+    has_faults: bool,
+    /// Whether the final checks run on lists of mixed lengths, if a cancellation has left some.
+    leaves_mixed: bool,
 }
 
 impl Administrators {
     /// Administrators that have done nothing yet.
     pub fn new(government: Government) -> Self {
         let all = (0..government.administrators).map(|_| Administrator::default()).collect();
-        Self { government, all, is_tidying: false }
+        Self { government, all, is_tidying: false, has_faults: true, leaves_mixed: false }
     }
 
     /// Lets each think before the first deed.
     pub fn wake_all(&mut self, world: &mut World) {
+        self.leaves_mixed = world.setup.changes_replicas() && world.rng.chance(500);
         (0..self.all.len()).for_each(|number| self.think(world, number));
+    }
+
+    /// From now on they stop no machines.
+    pub fn end_faults(&mut self) {
+        self.has_faults = false;
     }
 
     /// From now on only what is left open is done.
@@ -131,7 +147,7 @@ impl Administrators {
 
     /// An administrator goes on.
     pub fn act(&mut self, world: &mut World, number: usize) {
-        let is_tidying = self.is_tidying;
+        let (is_tidying, restores_replicas) = (self.is_tidying, self.restores_replicas(world));
         let Some(one) = self.all.get_mut(number) else { return };
         if one.waits.is_some() {
             return;
@@ -139,13 +155,16 @@ impl Administrators {
         if one.todo.is_empty() {
             one.tries = 0;
             one.todo = match is_tidying {
-                true if number == 0 => what_is_left(world),
+                true if number == 0 => what_is_left(world, restores_replicas),
                 true => VecDeque::new(),
                 false => think_of(world),
             };
         }
         let Some(deed) = one.todo.front().cloned() else { return self.think(world, number) };
-        self.ask(world, number, &deed);
+        match deed {
+            Deed::Interrupt(point) => self.interrupt(world, number, point),
+            deed => self.ask(world, number, &deed),
+        }
     }
 
     /// An administrator has waited long enough.
@@ -167,8 +186,12 @@ impl Administrators {
                 let stays = plan.shares.iter().filter(|share| share.weight_after > 0);
                 let is_lost = |node| world.position_of(node).is_none_or(|at| world.machine(at).is_destroyed);
                 let healthy = stays.filter(|share| !is_lost(share.node)).count();
+                let replicas: u32 = plan.shares.iter().map(|share| share.replicas_after).sum();
+                let n = (replicas / world.setup.partitions) as usize;
                 self.done(world, number);
-                if healthy < usize::from(world.setup.quorum.n()) {
+                if healthy
+                    < if world.setup.changes_replicas() { n } else { usize::from(world.setup.quorum.n()) }
+                {
                     // What was staged by several would leave too few: nobody insists on that here.
                     self.start_over(number);
                 }
@@ -213,7 +236,7 @@ impl Administrators {
         let author = Author { name: format!("admin-{number}"), serial: format!("{number:02}") };
         let admin = match deed.clone() {
             Deed::Stage(changes) => Some(Admin::Stage { changes }),
-            Deed::Plan => None,
+            Deed::Plan | Deed::StageReplicas(..) | Deed::Interrupt(_) => None,
             Deed::Commit { insist } => Some(Admin::Commit(Commit { plan, insist, without_majority: None })),
             Deed::Clear => Some(Admin::Clear { numbers: Vec::new() }),
             Deed::Cancel(operation) => Some(Admin::Cancel { operation }),
@@ -224,9 +247,12 @@ impl Administrators {
             }
         };
         let at = whom(world);
-        let call = world.ask(at, |call| match admin {
-            Some(admin) => Input::Admin(call, author, admin),
-            None => Input::Look(call, Look::Plan { changes: Vec::new() }),
+        let call = world.ask(at, |call| match (admin, deed.clone()) {
+            (Some(admin), _) => Input::Admin(call, author, admin),
+            (None, Deed::StageReplicas(changes, replicas)) => {
+                Input::Command(call, author, Command::StageReplicas { changes, replicas })
+            }
+            (None, _) => Input::Look(call, Look::Plan { changes: Vec::new() }),
         });
         world.trace.line(world.now_us, Some(at), || format!("administrator {number} {call:?} {deed:?}"));
         let patience_us = world.rng.between(500_000, 9_000_000);
@@ -317,9 +343,17 @@ fn waiting(world: &World) -> Vec<Name> {
     })
 }
 
+fn has_staged(world: &World) -> bool {
+    let state = world.in_force();
+    !state.staged.is_empty() || state.replication.staged.is_some()
+}
+
 fn think_of(world: &mut World) -> VecDeque<Deed> {
     if world.setup.mixes_releases && world.rng.chance(800) && world.is_ready_to_finish_upgrade() {
         return [Deed::Chore(Chore::FinishUpgrade)].into();
+    }
+    if let Some(deeds) = replication::think_of(world) {
+        return deeds;
     }
     if world.rng.chance(200) {
         let chores =
@@ -327,7 +361,7 @@ fn think_of(world: &mut World) -> VecDeque<Deed> {
         return [Deed::Chore(world.rng.pick(&chores))].into();
     }
     let running = world.in_force().transition.as_ref().map(|transition| transition.operation);
-    let has_staged = !world.in_force().staged.is_empty();
+    let has_staged = has_staged(world);
     let is_paused = world.in_force().limits.is_paused;
     let insist = world.rng.chance(300);
     let [plan, commit] = [Deed::Plan, Deed::Commit { insist }];
@@ -361,7 +395,7 @@ fn think_of(world: &mut World) -> VecDeque<Deed> {
 /// One change or two, of which none takes the last healthy copies.
 fn changes(world: &mut World) -> Vec<Change> {
     let (lost, healthy, waiting) = (lost(world), healthy(world), waiting(world));
-    let n = usize::from(world.setup.quorum.n());
+    let n = usize::from(world.in_force().quorum.n());
     let rng = &mut world.rng;
     if !lost.is_empty() && rng.chance(600) {
         return give_up(rng, &lost, &healthy, &waiting, n);
@@ -383,6 +417,16 @@ fn changes(world: &mut World) -> Vec<Change> {
 }
 
 fn give_up(rng: &mut Rng, lost: &[Name], healthy: &[Name], waiting: &[Name], n: usize) -> Vec<Change> {
+    if lost.len() > 1 {
+        // All in one plan, since a transfer would wait for any that stays.
+        let needed = n.saturating_sub(healthy.len());
+        let mut successors = waiting.iter().take(needed + rng.index(lost.len())).cloned();
+        let change = |node: Name| match successors.next() {
+            Some(by) => Change::Replace { node, by },
+            None => Change::Remove { node },
+        };
+        return if waiting.len() < needed { Vec::new() } else { lost.iter().cloned().map(change).collect() };
+    }
     let node = rng.pick(lost);
     if !waiting.is_empty() && (healthy.len() < n || rng.chance(500)) {
         vec![Change::Replace { node, by: rng.pick(waiting) }]
@@ -394,7 +438,7 @@ fn give_up(rng: &mut Rng, lost: &[Name], healthy: &[Name], waiting: &[Name], n: 
 }
 
 /// What a healed cluster still needs of an administrator.
-fn what_is_left(world: &mut World) -> VecDeque<Deed> {
+fn what_is_left(world: &mut World, restores_replicas: bool) -> VecDeque<Deed> {
     let state = world.in_force();
     let (is_paused, limits) = (state.limits.is_paused, state.limits);
     if is_paused {
@@ -406,7 +450,7 @@ fn what_is_left(world: &mut World) -> VecDeque<Deed> {
     }
     let (lost, healthy, waiting) = (lost(world), healthy(world), waiting(world));
     let state = world.in_force();
-    if lost.is_empty() {
+    if lost.is_empty() && !restores_replicas {
         return VecDeque::new();
     }
     if let Some(transition) = &state.transition {
@@ -420,10 +464,19 @@ fn what_is_left(world: &mut World) -> VecDeque<Deed> {
         let may_cancel = is_late && !is_given_up && !transition.is_cancelled;
         return if may_cancel { [Deed::Cancel(transition.operation)].into() } else { VecDeque::new() };
     }
-    let has_staged = !state.staged.is_empty();
-    let n = usize::from(world.setup.quorum.n());
-    let changes = give_up(&mut world.rng, &lost, &healthy, &waiting, n);
-    let mut todo: VecDeque<Deed> = if has_staged { [Deed::Clear].into() } else { VecDeque::new() };
-    todo.extend([Deed::Stage(changes), Deed::Plan, Deed::Commit { insist: true }]);
+    let mut todo: VecDeque<Deed> = if has_staged(world) { [Deed::Clear].into() } else { VecDeque::new() };
+    if !lost.is_empty() {
+        let n = state.quorum.n();
+        let fits = |n: &u8| usize::from(*n) <= healthy.len() + waiting.len();
+        // N may have grown after the loss, so that too few machines are left for it.
+        let smaller =
+            world.setup.replication_factors.iter().copied().filter(fits).max().filter(|_| !fits(&n));
+        let changes = give_up(&mut world.rng, &lost, &healthy, &waiting, usize::from(smaller.unwrap_or(n)));
+        todo.push_back(match smaller {
+            Some(replicas) => Deed::StageReplicas(changes, replicas),
+            None => Deed::Stage(changes),
+        });
+    }
+    todo.extend([Deed::Plan, Deed::Commit { insist: true }]);
     todo
 }

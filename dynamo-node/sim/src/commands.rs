@@ -22,7 +22,7 @@ use crate::clock::EPOCH_MS;
 use crate::event::Alarm;
 use crate::mutant::Mutant;
 use crate::setup::LWW;
-use crate::world::World;
+use crate::world::{Access, World};
 
 const CLIENTS: usize = 2;
 
@@ -146,7 +146,7 @@ impl Commands {
     }
 
     fn read(&mut self, world: &mut World, operation: Operation) {
-        let r = Some(world.setup.quorum.r().max(2));
+        let r = world.at_least(Access::Read, 2);
         let get = Get { bucket: LWW, key: key_of(operation.key), r, strict: Some(true) };
         let request = Request::new(RequestId(0), skewed_time(world, operation.machine), 0, Verb::Get(get));
         self.attempt(world, Running { operation, retries: Retries::new(request), call: None });
@@ -175,7 +175,7 @@ impl Commands {
             mutation.stamping
         };
         // Writes are ordered only if their quorums overlap (rule P5).
-        let w = Some(world.setup.quorum.w().max(world.in_force().key_majority()));
+        let w = world.at_least(Access::Write, world.scale().n() / 2 + 1);
         let put = Put { w, strict: Some(true), ..mutation.into_put(LWW, key_of(operation.key)) };
         let mut request = Request::new(RequestId(world.rng.draw_u128()), now_ms, 0, Verb::Put(put));
         request.options.stamping = stamping;

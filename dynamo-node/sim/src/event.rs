@@ -84,6 +84,10 @@ pub enum Alarm {
     NoVerdict(usize, CallId),
     /// A machine is lost for good.
     Loss,
+    /// A zone loses its disks, if the ring tolerates that now.
+    ZoneLoss,
+    /// The machine at this position is started again.
+    Restart(usize),
     /// A misfortune begins.
     Begin(usize),
     /// A misfortune ends.

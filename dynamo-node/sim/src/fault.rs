@@ -58,6 +58,12 @@ pub enum Class {
     Drain,
     /// One machine, or all at once, come back under other addresses. Its runs are picked by their seeds.
     Move,
+    /// A zone and its clients are cut off from the others.
+    ZoneCut,
+    /// A zone loses power.
+    ZoneCrash,
+    /// A zone loses all its disks, once in a run. Its time depends on the ring, so `run::zones` schedules it.
+    ZoneLoss,
 }
 
 impl Class {
@@ -86,6 +92,11 @@ impl Class {
 }
 
 impl Class {
+    /// Whether it takes acknowledged writes from a disk.
+    pub(crate) fn loses_data(self) -> bool {
+        matches!(self, Self::Wipe | Self::Restore | Self::Damage | Self::ZoneLoss)
+    }
+
     /// A shorter one of them would pass unnoticed.
     fn shortest_us(self) -> u64 {
         // Only after they are called down do others coordinate in their place.
@@ -108,6 +119,10 @@ pub enum Misfortune {
     Network(Class, Vec<Rule>),
     /// A node stops and is started again.
     Stop(Vec<usize>, Stop),
+    /// A zone and its clients are cut off.
+    ZoneCut(usize),
+    /// A zone loses power.
+    ZoneCrash(usize),
     /// Nodes stop and are started again under other addresses.
     Move(Vec<usize>),
     /// A node stops and is started again with an empty disk.
@@ -146,6 +161,8 @@ pub struct Scheduled {
 pub struct Theatre {
     /// How many machines there are.
     pub nodes: usize,
+    /// How many zones they are in.
+    pub zones: usize,
     /// The owners of each key that is used.
     pub owners: Vec<Side>,
     /// How long misfortunes last, in microseconds.
@@ -172,7 +189,7 @@ impl Schedule {
             for _ in 0..times {
                 let at_us = rng.between(200_000, theatre.duration_us.max(400_000) * 9 / 10);
                 let for_us = rng.between(class.shortest_us(), class.longest_us(theatre.often));
-                let what = draw(class, theatre, at_us, rng);
+                let Some(what) = draw(class, theatre, at_us, rng) else { break };
                 let at_us = match what {
                     Misfortune::Restore(machine) => {
                         let copied_us = at_us / 2;
@@ -207,6 +224,11 @@ impl Schedule {
                 }
                 world.look_at_links();
             }
+            Misfortune::ZoneCut(zone) => self.rules.extend(world.cut_off(zone).map(|rule| (number, rule))),
+            Misfortune::ZoneCrash(zone) => {
+                world.sometimes.count("zone crashed");
+                world.setup.machines_in(zone).into_iter().for_each(|at| world.stop(at, Stop::PowerLost));
+            }
             Misfortune::Stop(machines, how) => machines.iter().for_each(|&machine| world.stop(machine, how)),
             Misfortune::Wipe(machine) => {
                 world.stop(machine, Stop::PowerLost);
@@ -240,7 +262,10 @@ impl Schedule {
         let Some(Scheduled { what, .. }) = self.scheduled.get(number).cloned() else { return };
         world.trace.line(world.now_us, None, || format!("ends: {what:?}"));
         match what {
-            Misfortune::Network(..) => {
+            Misfortune::ZoneCrash(zone) => {
+                world.setup.machines_in(zone).into_iter().for_each(|at| world.start(at));
+            }
+            Misfortune::Network(..) | Misfortune::ZoneCut(_) => {
                 self.rules
                     .iter()
                     .filter(|(of, _)| *of == number)
@@ -291,14 +316,14 @@ fn damage(world: &mut World, machine: usize) {
     world.count_losses();
 }
 
-fn draw(class: Class, theatre: &Theatre, at_us: u64, rng: &mut Rng) -> Misfortune {
+fn draw(class: Class, theatre: &Theatre, at_us: u64, rng: &mut Rng) -> Option<Misfortune> {
     let nodes = theatre.nodes;
     let machine = rng.index(nodes);
     let one = Side::of([machine]);
     let some = Side::of((0..nodes).filter(|_| rng.chance(500)));
     let network = |rules| Misfortune::Network(class, rules);
     let rule = |from, to, what| Rule { from, to, what };
-    match class {
+    Some(match class {
         Class::Loss => {
             let per_mille = rng.pick(&[20, 100, 400]);
             network(vec![rule(some, Side::ALL, What::Lose { per_mille })])
@@ -352,5 +377,8 @@ fn draw(class: Class, theatre: &Theatre, at_us: u64, rng: &mut Rng) -> Misfortun
         }
         Class::Move => Misfortune::Move(if rng.chance(300) { (0..nodes).collect() } else { vec![machine] }),
         Class::Drain => Misfortune::Drain(machine),
-    }
+        Class::ZoneCut => Misfortune::ZoneCut(rng.index(theatre.zones)),
+        Class::ZoneCrash => Misfortune::ZoneCrash(rng.index(theatre.zones)),
+        Class::ZoneLoss => return None,
+    })
 }

@@ -1,7 +1,7 @@
 //! The clients' requests and responses, in order.
 //!
 //! Each write has a unique value and lists the writes that its client had seen, so checks need not trust any
-//! clock.
+//! clock. Replicas are counted on the scale of the cluster's N, or of N=3 in runs that change it.
 
 use std::collections::BTreeSet;
 
@@ -45,8 +45,8 @@ pub enum WriteOutcome {
     Done {
         /// By how many replicas.
         replicas: u8,
-        /// How many of those stood in for others.
-        fallbacks: u8,
+        /// How many of those were owners, on the scale of the history.
+        owners: u8,
         /// How durably.
         durability: Durability,
     },
@@ -93,7 +93,7 @@ pub struct Read {
     pub client: usize,
     /// The position of its place.
     pub place: usize,
-    /// R.
+    /// R, on the scale of the history.
     pub r: u8,
     /// Whether no fallback can have counted.
     pub owners_only: bool,
@@ -112,7 +112,7 @@ pub struct Listing {
     pub at_us: u64,
     /// The bucket.
     pub bucket: BucketId,
-    /// R.
+    /// R, on the scale of the history.
     pub r: u8,
     /// Whether all nodes send versions. A stale node of an older release may list a deleted key.
     pub has_versions: bool,
@@ -179,8 +179,16 @@ impl History {
     }
 
     /// A read was answered.
-    pub fn end_read(&mut self, at_us: u64, calm_since_us: u64, read: ReadId, siblings: Vec<SeenSibling>) {
+    pub fn end_read(
+        &mut self,
+        at_us: u64,
+        calm_since_us: u64,
+        read: ReadId,
+        r: u8,
+        siblings: Vec<SeenSibling>,
+    ) {
         if let Some(begun) = self.reads.get_mut(read.0) {
+            begun.r = r;
             begun.calm_since_us = calm_since_us;
             begun.siblings = siblings;
             self.moments.push((at_us, Moment::ReadEnded(read)));

@@ -6,7 +6,7 @@
 //! | [`run`], [`options`], [`setup`], [`rng`] | a random run from one seed |
 //! | [`world`] | the event loop |
 //! | [`machine`], [`clock`], [`disk`] | one node and its hardware |
-//! | [`network`], [`links`] | message delivery and connections |
+//! | [`network`], [`links`], [`wan`] | message delivery, connections and distance |
 //! | [`fault`] | fault injection |
 //! | [`workload`], [`manners`], [`history`] | clients and their history |
 //! | [`conditional`] | clients of conditional writes |
@@ -48,6 +48,7 @@ pub mod sometimes;
 pub mod story;
 pub mod trace;
 pub mod typed;
+pub mod wan;
 pub mod witness;
 mod words;
 pub mod workload;

@@ -36,6 +36,12 @@ struct Cli {
     /// Focus each seed on counters, sets and maps.
     #[arg(long)]
     typed: bool,
+    /// Put latency between the zones of each seed, and let whole zones fail.
+    #[arg(long)]
+    zones: bool,
+    /// Change the replication factor in each seed.
+    #[arg(long)]
+    replicas: bool,
     /// Inject this bug, which a check should catch.
     #[arg(long, value_parser = mutant)]
     mutant: Option<Mutant>,
@@ -92,6 +98,12 @@ fn main() -> ExitCode {
 fn run_one(cli: &Cli, seed: u64) -> Report {
     let mut options =
         cli.mutant.map_or_else(|| Options::of_seed(seed), |mutant| Options::for_mutant(seed, mutant));
+    if cli.replicas {
+        options = options.changing_replicas();
+    }
+    if cli.zones {
+        options = options.across_zones();
+    }
     if cli.rough {
         options = options.rougher();
     }

@@ -17,7 +17,7 @@ pub struct Job {
     pub deed: Deed,
     /// Whether only owners count.
     pub strict: Option<bool>,
-    /// R, or W.
+    /// R or W, on the scale of the history.
     pub quorum: Option<u8>,
     /// How long it waits in all, in milliseconds.
     pub patience_ms: u64,

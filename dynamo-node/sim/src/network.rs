@@ -143,6 +143,14 @@ impl Network {
         self.concerning(from, to).any(|rule| rule.what == What::Cut)
     }
 
+    /// Whether one rule cuts all of these machines off from another, as it does with the clients among them.
+    pub(crate) fn separates(&self, side: Side, machine: usize) -> bool {
+        let cut = Rule { from: side, to: side.others(), what: What::Cut };
+        let reverse = Rule { from: side.others(), to: side, ..cut };
+        let has = |wanted| self.rules.iter().any(|(_, rule)| *rule == wanted);
+        !side.contains(machine) && has(cut) && has(reverse)
+    }
+
     /// What becomes of a message that is sent now.
     pub fn fate(&self, from: usize, to: usize, now_us: u64, rng: &mut Rng) -> Fate {
         let (mut start_us, mut doubled) = (now_us, false);

@@ -1,5 +1,8 @@
 //! Derives a run's cluster, clients and fault classes from its seed.
 
+mod replication;
+mod zones;
+
 use dynamo_core::ids::ShardCount;
 use shared::quorum::Quorum;
 
@@ -51,6 +54,16 @@ pub struct Options {
 impl Options {
     /// The standard swarm: what this seed stands for.
     pub fn of_seed(seed: u64) -> Self {
+        let mut options = Self::on_a_lan(seed);
+        let mut rng = Rng::new(seed ^ 0x0d15_7a9c);
+        if rng.chance(400) && options.government.is_some() {
+            options = options.changing_replicas();
+        }
+        if rng.chance(250) { options.across_zones() } else { options }
+    }
+
+    /// The same on a LAN and with a fixed N. Regression tests rely on these runs staying the same.
+    pub fn on_a_lan(seed: u64) -> Self {
         let typed = typed::Profile::draw(&mut Rng::new(seed ^ 0x0c4d_7e55));
         Self { typed: Some(typed), ..Self::without_types(seed) }
     }
@@ -140,6 +153,23 @@ impl Options {
         if let Some(government) = &mut self.government {
             government.loses = false;
         }
+    }
+
+    /// Removes every fault that loses data.
+    fn keep_disks(&mut self) {
+        self.classes.retain(|class| !class.loses_data());
+        if let Some(government) = &mut self.government {
+            government.loses = false;
+        }
+        if let Some(profile) = &mut self.conditional {
+            profile.wipes_joiner = false;
+        }
+    }
+
+    /// Whether every list of the run tolerates the loss of one replica.
+    fn tolerates_a_loss(&self) -> bool {
+        let quorum = self.setup.quorum;
+        quorum.r().min(quorum.w()) > 1 && self.setup.replication_factors.iter().all(|&n| n >= 3)
     }
 
     /// The same without anything being reaped, and what is left of its chance.

@@ -34,6 +34,8 @@ pub(crate) struct Acknowledged {
 pub struct Register {
     pub(crate) versions: BTreeMap<Edition, Version>,
     pub(crate) newest: Option<Arc<Declared>>,
+    /// Every version in the order of its adoption, if the replication factor changes in this run.
+    pub(crate) states: Vec<Arc<Declared>>,
     /// Whoever was a member, and is none.
     pub(crate) former: BTreeSet<NodeId>,
     /// When each operation was first seen under way, in microseconds of the world.

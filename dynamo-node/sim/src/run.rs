@@ -7,6 +7,7 @@ mod conditional;
 mod listing;
 mod repose;
 mod typed;
+mod zones;
 
 use std::fmt;
 
@@ -20,7 +21,7 @@ use crate::check::{Check, Circumstances, Left, Violation, check};
 use crate::commands::Commands;
 use crate::conditional::Clients;
 use crate::event::Alarm;
-use crate::fault::{Misfortune, Schedule, Theatre, heal};
+use crate::fault::{Class, Misfortune, Schedule, Theatre, heal};
 use crate::history::Place;
 use crate::manners::{Deed, Job};
 use crate::network::Side;
@@ -77,9 +78,11 @@ impl fmt::Display for Report {
         let rough = if options.is_rough { " --rough" } else { "" };
         let focus = if options.is_focused { " --conditional" } else { "" };
         let typed = if options.is_focused_on_types { " --typed" } else { "" };
+        let zones = if options.setup.wan.is_some() { " --zones" } else { "" };
+        let replicas = if options.setup.changes_replicas() { " --replicas" } else { "" };
         write!(
             f,
-            "\n{options:#?}\nreplay: dynamo-sim --seed {}{rough}{focus}{typed}{mutant} --trace",
+            "\n{options:#?}\nreplay: dynamo-sim --seed {}{rough}{focus}{typed}{zones}{replicas}{mutant} --trace",
             options.seed
         )
     }
@@ -100,6 +103,7 @@ pub fn run(options: Options, trace: Trace) -> Report {
         scanner: Scanner::default(),
         administrators,
         schedule,
+        zone_loss: None,
         counted_from: (0, 0),
         is_over: false,
         awaited: None,
@@ -130,6 +134,7 @@ struct Run {
     scanner: Scanner,
     administrators: Option<Administrators>,
     schedule: Schedule,
+    zone_loss: Option<zones::Loss>,
     /// When events began to be counted, in microseconds of the world, and how many there had been by then.
     counted_from: (u64, u64),
     /// Whether the time of misfortunes is over.
@@ -145,6 +150,7 @@ impl Run {
         self.is_over = true;
         self.world.trace.line(self.world.now_us, None, || "everything is healed".to_owned());
         heal(&mut self.world);
+        self.administrators.iter_mut().for_each(Administrators::end_faults);
         // What was written long ago may still be on its way to somebody who keeps it for another for a moment: it is judged when
         // everything has arrived.
         let late_us = self.world.late_until_us.saturating_sub(self.world.now_us);
@@ -161,16 +167,18 @@ impl Run {
         }
         self.finish_typed(&Command::Get)?;
         if self.options.is_thorough {
-            self.absence()?;
+            if !self.zone_absence()? {
+                self.absence()?;
+            }
             self.finish_typed(&Command::Put { value: None, ttl_ms: None, read: None })?;
-            self.update_all(Some(Action::Delete), None)?;
+            self.update_all(Some(Action::Delete), &[])?;
             self.rest()?;
             self.converge()?;
             self.check_purged();
             self.repose()?;
             self.wrong_clock()?;
         }
-        self.update_all(None, None)?;
+        self.update_all(None, &[])?;
         self.commands.read_all(&mut self.world);
         self.read_last()?;
         self.world.collect_counters();
@@ -181,8 +189,13 @@ impl Run {
     fn misfortunes(&mut self) -> Result<(), Violation> {
         let owners = self.workload.history.places.iter().map(|place| owners(&self.world, place)).collect();
         let Options { classes, setup, duration_us, often, .. } = &self.options;
-        let theatre =
-            Theatre { nodes: setup.nodes + setup.spares, owners, duration_us: *duration_us, often: *often };
+        let theatre = Theatre {
+            nodes: setup.nodes + setup.spares,
+            zones: setup.zones,
+            owners,
+            duration_us: *duration_us,
+            often: *often,
+        };
         self.schedule = Schedule::draw(classes, &theatre, &mut self.world.rng);
         for (number, scheduled) in self.schedule.scheduled.iter().enumerate() {
             self.world.alarm(scheduled.at_us, Alarm::Begin(number));
@@ -193,7 +206,9 @@ impl Run {
         }
         self.workload.wake_all(&mut self.world);
         // Older releases order writes by their clocks alone.
-        if self.options.is_thorough && !self.options.setup.mixes_releases {
+        let setup = &self.options.setup;
+        let has_majorities = !setup.changes_replicas() || setup.has_majority_quorums();
+        if self.options.is_thorough && !setup.mixes_releases && has_majorities {
             self.commands.start(&mut self.world);
         }
         if self.options.is_thorough {
@@ -205,6 +220,10 @@ impl Run {
         if self.options.government.is_some_and(|government| government.loses) {
             let at_us = self.world.rng.between(500_000, self.options.duration_us * 7 / 10);
             self.world.alarm(at_us, Alarm::Loss);
+        }
+        if self.options.classes.contains(&Class::ZoneLoss) {
+            let at_us = self.world.rng.between(500_000, self.options.duration_us * 7 / 10);
+            self.world.alarm(at_us, Alarm::ZoneLoss);
         }
         self.schedule_bursts();
         self.schedule_typed_bursts();
@@ -292,6 +311,8 @@ impl Run {
             Alarm::Begin(number) if !self.is_over => self.schedule.begin(number, &mut self.world),
             Alarm::End(number) if !self.is_over => self.schedule.end(number, &mut self.world),
             Alarm::Loss if !self.is_over => self.lose_a_member(),
+            Alarm::ZoneLoss if !self.is_over => self.lose_a_zone(),
+            Alarm::Restart(machine) => self.world.start(machine),
             Alarm::Client(_)
             | Alarm::Scanner(_)
             | Alarm::Burst(_)
@@ -303,6 +324,7 @@ impl Run {
             | Alarm::Administrator(_)
             | Alarm::NoVerdict(..)
             | Alarm::Loss
+            | Alarm::ZoneLoss
             | Alarm::Pause => {}
         }
     }
@@ -364,6 +386,9 @@ impl Run {
         if world.in_force().transition.is_some() {
             return restless(standing(world));
         }
+        if let Some(what) = self.administrators.as_ref().and_then(|all| all.unfinished(world)) {
+            return restless(what.to_owned());
+        }
         let behind = world.member_that_is_behind().map(|what| (Check::OneRing, what));
         behind.or_else(|| world.former_member_that_serves().map(|what| (Check::StaysOut, what)))
     }
@@ -394,7 +419,7 @@ impl Run {
     }
 
     fn read(&mut self, place: usize) -> Result<(), Violation> {
-        let n = self.options.setup.quorum.n();
+        let n = self.world.scale().n();
         let deed = Deed::Read { is_last: true };
         self.job(Job { place, deed, strict: Some(true), quorum: Some(n), patience_ms: 4_000 })
     }
@@ -453,7 +478,7 @@ impl Run {
                 durability: None,
                 is_forged: false,
             };
-            let n = self.options.setup.quorum.n();
+            let n = self.world.scale().n();
             self.job(Job { place, deed, strict: Some(true), quorum: Some(n), patience_ms: 4_000 })?;
             if self.answered() == before + 1 {
                 let violation =
@@ -480,7 +505,8 @@ impl Run {
             matches!(what, Misfortune::Wipe(_) | Misfortune::Restore(_) | Misfortune::Damage(_))
         };
         let losses = self.schedule.scheduled.iter().filter(|one| loses_data(&one.what));
-        let data_lost_us = losses.map(|loss| loss.at_us).min().unwrap_or(u64::MAX);
+        let zone_wiped_us = self.zone_loss.and_then(|loss| loss.wiped_us);
+        let data_lost_us = losses.map(|loss| loss.at_us).chain(zone_wiped_us).min().unwrap_or(u64::MAX);
         self.violations.extend(self.commands.check(&mut self.world, data_lost_us));
         self.judge_conditional(data_lost_us);
         self.judge_typed(data_lost_us);
@@ -504,12 +530,16 @@ impl Run {
             happened(|what| matches!(what, Misfortune::BackUp(_))).map(|copied| copied.at_us).min();
         let damages = happened(|what| matches!(what, Misfortune::Damage(_))).count().min(1);
         let losses = usize::from(self.world.machines.iter().any(|machine| machine.was_lost));
-        let quorum = self.options.setup.quorum;
-        let n = usize::from(quorum.n());
+        let quorum = self.world.scale();
+        let n =
+            usize::from(self.options.setup.replication_factors.iter().copied().min().unwrap_or(quorum.n()));
+        let disks = wipes + restored + damages + losses;
+        let (owners, disks) = self.zone_loss.map_or((disks, disks), |loss| (loss.owners, loss.disks));
         let has_happened = |what| self.world.sometimes.times(what) > 0;
         Circumstances {
             n: quorum.n(),
-            wiped: u8::try_from(wipes + restored + damages + losses).unwrap_or(u8::MAX),
+            wiped: u8::try_from(owners).unwrap_or(u8::MAX),
+            disks_wiped: u8::try_from(disks).unwrap_or(u8::MAX),
             restored: u8::try_from(restored).unwrap_or(u8::MAX),
             copied_us: copied_us.unwrap_or(0),
             quorum_least: if self.administrators.is_some() { quorum.r().max(quorum.w()) } else { 1 },

@@ -15,7 +15,7 @@ use crate::clock::EPOCH_MS;
 use crate::event::Alarm;
 use crate::history::{History, Listing, Moment};
 use crate::setup::{LWW, SIBLINGS};
-use crate::world::World;
+use crate::world::{Access, World};
 
 /// How long a page may take, in milliseconds.
 const TIMEOUT_MS: u32 = 800;
@@ -29,6 +29,8 @@ struct Progress {
     /// Its position in the history.
     number: usize,
     scan: Scan,
+    /// The oldest metadata version that any of its pages can be read by.
+    oldest_version: u64,
     keys: BTreeSet<Key>,
     failures: u32,
 }
@@ -85,6 +87,8 @@ impl Scanner {
             return self.wake_in(world, 1);
         }
         if let Some(listing) = history.listings.get_mut(progress.number) {
+            listing.r = world.counted(Access::Read, progress.scan.r, progress.oldest_version, None);
+            world.sometimes.add("keys listed while N changed", world.has_mixed_factors().into());
             listing.keys = std::mem::take(&mut progress.keys);
             history.moments.push((world.now_us, Moment::ListingEnded(progress.number)));
         }
@@ -101,7 +105,7 @@ impl Scanner {
 }
 
 fn begin(world: &mut World, history: &mut History) -> Progress {
-    let quorum = world.setup.quorum;
+    let quorum = world.in_force().quorum;
     let mut scan = Scan::new(if world.rng.chance(850) { SIBLINGS } else { LWW });
     scan.limit = world.rng.pick(&[1, 3, 4_096, 4_096]);
     scan.r = world.rng.pick(&[None, None, None, None, Some(1), Some(quorum.n())]);
@@ -110,11 +114,11 @@ fn begin(world: &mut World, history: &mut History) -> Progress {
     history.listings.push(Listing {
         at_us: world.now_us,
         bucket: scan.bucket,
-        r: scan.r.unwrap_or(quorum.r()),
+        r: 0,
         has_versions: !world.setup.mixes_releases,
         keys: BTreeSet::new(),
     });
-    Progress { number, scan, keys: BTreeSet::new(), failures: 0 }
+    Progress { number, scan, oldest_version: world.oldest_version(), keys: BTreeSet::new(), failures: 0 }
 }
 
 fn with_records(scan: &Scan) -> RecordScan {

@@ -16,6 +16,7 @@ use shared::wire::Protocol;
 
 use crate::machine::name;
 use crate::rng::Rng;
+use crate::wan::Wan;
 
 /// The bucket that keeps siblings.
 pub const SIBLINGS: BucketId = BucketId(0x51b1);
@@ -39,8 +40,10 @@ pub struct Setup {
     pub spares: usize,
     /// Q.
     pub partitions: u32,
-    /// N, and the cluster's R and W.
+    /// N, R and W at the start.
     pub quorum: Quorum,
+    /// The values that administrators give N, including the initial one. Empty if N is fixed.
+    pub replication_factors: Vec<u8>,
     /// Whether only owners count unless a request says otherwise.
     pub strict: bool,
     /// How many lanes each disk has.
@@ -53,6 +56,8 @@ pub struct Setup {
     pub handle_us: u64,
     /// In how many zones the machines are; 0: each in its own.
     pub zones: usize,
+    /// The links between the zones. `None` if all machines are on one LAN.
+    pub wan: Option<Wan>,
     /// How many times slower than a good one each disk is.
     pub disk_slowness: u64,
     /// How nodes behave in time.
@@ -75,12 +80,14 @@ impl Setup {
             spares: 0,
             partitions: 8,
             quorum: Quorum::DEFAULT,
+            replication_factors: Vec::new(),
             strict: false,
             lanes: 3,
             delay_max_us: 900,
             record_us: 0,
             handle_us: 0,
             zones: 0,
+            wan: None,
             disk_slowness: 1,
             config: quick(),
             founded: true,
@@ -128,6 +135,31 @@ impl Setup {
         self.handle_us = rng.pick(&[0, 0, 0, 300, 1_000, 3_000]);
         self.config.lean_from_gets_per_second = rng.pick(&[0, 0, 2_000]);
         self
+    }
+
+    /// Whether administrators change the replication factor.
+    pub fn changes_replicas(&self) -> bool {
+        !self.replication_factors.is_empty()
+    }
+
+    /// Whether the default R and W can stand for a majority in every list.
+    pub(crate) fn has_majority_quorums(&self) -> bool {
+        self.quorum.r().min(self.quorum.w()) > self.quorum.n() / 2
+    }
+
+    /// The zone that the machine at a position is physically in, counted from zero.
+    pub fn zone_of(&self, position: usize) -> usize {
+        position.checked_rem(self.zones).unwrap_or(position)
+    }
+
+    /// The machines in a zone.
+    pub fn machines_in(&self, zone: usize) -> Vec<usize> {
+        (0..self.nodes + self.spares).filter(|&position| self.zone_of(position) == zone).collect()
+    }
+
+    /// The longest round trip between two zones, in microseconds.
+    pub(crate) fn round_trip_max_us(&self) -> u64 {
+        self.wan.map_or(0, |wan| 2 * wan.latencies_us.into_iter().max().unwrap_or(0))
     }
 
     /// The first declared state of these nodes.

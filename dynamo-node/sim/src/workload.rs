@@ -18,7 +18,7 @@ use shared::key::{Key, Value};
 use shared::level::Durability;
 use shared::sent_once::SentOnce;
 use shared::token::Token;
-use shared::wire::client::{Get, Got, Put};
+use shared::wire::client::{Get, Got, Put, Written};
 use shared::wire::rpc::{Answer, Request, Response, Verb};
 
 use crate::clock::EPOCH_MS;
@@ -29,7 +29,7 @@ use crate::history::{
 use crate::manners::{Deed, Job, Manners, Memory, Remembered};
 use crate::mutant::Mutant;
 use crate::setup::{LWW, SIBLINGS};
-use crate::world::World;
+use crate::world::{Access, World};
 
 /// How many contexts a client keeps of each key: so many of the newest, and the two that it had first, so that some are used
 /// long after what they speak of is gone.
@@ -42,9 +42,39 @@ enum Number {
     Read(ReadId),
 }
 
+/// What is needed to tell how many replicas a request waited for.
+#[derive(Debug, Clone, Copy)]
+struct Asked {
+    quorum: Option<u8>,
+    token: Token,
+    oldest_version: u64,
+}
+
+impl Asked {
+    fn counted(self, world: &World, access: Access) -> u8 {
+        world.counted(access, self.quorum, self.oldest_version, Some(self.token))
+    }
+
+    /// How many owners acknowledged a write, on the scale of the history.
+    fn owners(self, world: &World, written: &Written) -> u8 {
+        let owners = written.replicas.saturating_sub(written.fallbacks);
+        match written.fallbacks {
+            _ if !world.setup.changes_replicas() => owners,
+            0 => self.counted(world, Access::Write),
+            _ => owners.min(1),
+        }
+    }
+
+    fn outcome(self, world: &World, written: &Written) -> WriteOutcome {
+        let Written { replicas, durability, .. } = *written;
+        WriteOutcome::Done { replicas, owners: self.owners(world, written), durability }
+    }
+}
+
 #[derive(Debug)]
 struct Operation {
     job: Job,
+    asked: Asked,
     request: Request,
     number: Number,
     call: CallId,
@@ -77,7 +107,7 @@ pub struct Workload {
     calls: BTreeMap<CallId, usize>,
     /// Every request id under which a write was sent.
     requests: BTreeMap<RequestId, WriteId>,
-    late: BTreeMap<CallId, WriteId>,
+    late: BTreeMap<CallId, (WriteId, Asked)>,
 }
 
 impl Workload {
@@ -131,21 +161,23 @@ impl Workload {
         let Some(place) = self.history.places.get(job.place) else { return };
         let id = RequestId(world.rng.draw_u128());
         let (bucket, key) = (place.bucket, place.key.clone());
+        let token = Token::of(bucket, &key);
+        let quorum = job.quorum.map(|count| world.explicit(count));
+        let asked = Asked { quorum, token, oldest_version: world.oldest_version() };
         let (number, verb) = match &job.deed {
             Deed::Read { is_last } => {
                 let owners_only = job.strict == Some(true) || world.machines.len() == 3;
-                let r = job.quorum.unwrap_or(world.setup.quorum.r());
                 let read = self.history.begin_read(Read {
                     at_us: world.now_us,
                     client,
                     place: job.place,
-                    r,
+                    r: 0,
                     owners_only,
                     is_last: *is_last,
                     calm_since_us: 0,
                     siblings: Vec::new(),
                 });
-                (Number::Read(read), Verb::Get(Get { bucket, key, r: job.quorum, strict: job.strict }))
+                (Number::Read(read), Verb::Get(Get { bucket, key, r: quorum, strict: job.strict }))
             }
             Deed::Write { context, deletes, lives_ms, durability, is_forged } => {
                 let seen = context.as_ref().map(|context| context.seen.clone()).unwrap_or_default();
@@ -162,10 +194,9 @@ impl Workload {
                     told: WriteOutcome::Unknown,
                 });
                 let context = context.as_ref().map(|context| context.context.clone());
-                let token = Token::of(bucket, &key);
                 let context = context.map(|context| forge_if(world, *is_forged, token, context));
                 let value = (!deletes).then(|| Value::from(value_of(write)));
-                let (w, strict, durability) = (job.quorum, job.strict, *durability);
+                let (w, strict, durability) = (quorum, job.strict, *durability);
                 let put =
                     Put { bucket, key, value, context, w, strict, durability, time_to_live_ms: *lives_ms };
                 (Number::Write(write), Verb::Put(put))
@@ -177,6 +208,7 @@ impl Workload {
         let deadline_us = world.now_us + job.patience_ms * 1_000;
         let operation = Operation {
             job,
+            asked,
             request,
             number,
             call: CallId(0),
@@ -213,29 +245,28 @@ impl Workload {
 
     /// An answer to an attempt that was given up tells that the write is done, all the same.
     fn replied_late(&mut self, world: &World, call: CallId, result: &Result<Answer, Failure>) {
-        if let (Some(write), Ok(Answer::Written(written))) = (self.late.remove(&call), result) {
-            let (replicas, fallbacks, durability) = (written.replicas, written.fallbacks, written.durability);
-            self.history.end_write(
-                world.now_us,
-                write,
-                WriteOutcome::Done { replicas, fallbacks, durability },
-            );
+        if let (Some((write, asked)), Ok(Answer::Written(written))) = (self.late.remove(&call), result) {
+            self.history.end_write(world.now_us, write, asked.outcome(world, written));
         }
     }
 
     fn attempt(&mut self, world: &mut World, client: usize, mut operation: Operation) {
         let left_ms = operation.deadline_us.saturating_sub(world.now_us) / 1_000;
         operation.request.timeout_ms = u32::try_from(left_ms).unwrap_or(u32::MAX);
-        operation.at = whom(world, operation.at);
+        let zone = world.setup.zone_of(client);
+        let prefers_zone = world.setup.wan.is_some() && operation.call == CallId(0) && world.rng.chance(900);
+        let nearest = if prefers_zone { world.nearest(zone, operation.asked.token) } else { None };
+        operation.at = nearest.unwrap_or_else(|| whom(world, operation.at));
         let sent_once = self.sent_once(client, &operation).map(|(puts, token)| puts.take(token));
         let mut request = operation.request.clone();
         request.sent_once = sent_once.unwrap_or_default();
-        operation.call = world.ask(operation.at, |call| Input::Client(call, request));
-        let patience_ms = world.rng.between(60, 700).min(left_ms.max(1));
+        operation.call = world.ask_from(zone, operation.at, |call| Input::Client(call, request));
+        let distance_ms = 2 * world.setup.round_trip_max_us() / 1_000;
+        let patience_ms = (world.rng.between(60, 700) + distance_ms).min(left_ms.max(1));
         world.alarm(patience_ms * 1_000, Alarm::Attempt(client, operation.call));
         self.calls.insert(operation.call, client);
         if let Number::Write(write) = operation.number {
-            self.late.insert(operation.call, write);
+            self.late.insert(operation.call, (write, operation.asked));
             self.requests.insert(operation.request.id, write);
         }
         let call = operation.call;
@@ -296,7 +327,8 @@ impl Workload {
     }
 
     fn succeeded(&mut self, world: &mut World, client: usize, operation: &Operation, answer: Answer) {
-        let place = operation.job.place;
+        let (place, asked) = (operation.job.place, operation.asked);
+        let is_resizing = world.is_resizing(asked.token);
         match (operation.number, answer) {
             (Number::Read(read), Answer::Got(got)) => {
                 let siblings = self.siblings(world, &got);
@@ -306,7 +338,9 @@ impl Workload {
                 }
                 let seen = siblings.iter().filter_map(|sibling| sibling.write).collect();
                 let remembered = Remembered { context: got.context, seen };
-                self.history.end_read(world.now_us, world.calm_since_us, read, siblings);
+                let r = asked.counted(world, Access::Read);
+                world.sometimes.add("quorum read while N changed", (is_resizing && r > 1).into());
+                self.history.end_read(world.now_us, world.calm_since_us, read, r, siblings);
                 let is_last = matches!(operation.job.deed, Deed::Read { is_last: true });
                 let clears = self.manners.clear(world, place, &remembered).filter(|_| !is_last);
                 self.remember(client, place, remembered);
@@ -330,20 +364,16 @@ impl Workload {
                 if is_forged && world.mutant != Some(Mutant::ForgedContextBelieved) {
                     self.forgery = Some((world.now_us, format!("{write:?} was done")));
                 }
-                let (replicas, fallbacks, durability) =
-                    (written.replicas, written.fallbacks, written.durability);
+                let owners = asked.owners(world, &written);
+                world.sometimes.add("quorum write while N changed", (is_resizing && owners > 1).into());
                 if let Some(place) =
-                    self.history.places.get(place).filter(|_| durability == Durability::Synced)
+                    self.history.places.get(place).filter(|_| written.durability == Durability::Synced)
                 {
                     let row = Row::new(place.bucket, place.key.clone());
                     let dots = world.witness.dots.get(&operation.request.id).cloned().unwrap_or_default();
-                    world.acknowledged(row, dots, replicas.saturating_sub(fallbacks));
+                    world.acknowledged(row, dots, owners);
                 }
-                self.history.end_write(
-                    world.now_us,
-                    write,
-                    WriteOutcome::Done { replicas, fallbacks, durability },
-                );
+                self.history.end_write(world.now_us, write, asked.outcome(world, &written));
                 if let Some(context) = written.context.filter(|_| self.manners.chains) {
                     self.remember(client, place, Remembered { context, seen: vec![write] });
                 }

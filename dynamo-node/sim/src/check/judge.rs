@@ -105,22 +105,21 @@ impl<'a> Judge<'a> {
 
     fn acknowledge(&mut self, write: WriteId, at_us: u64) {
         let wrote = self.wrote(write);
-        let WriteOutcome::Done { replicas, fallbacks, durability: Durability::Synced } = wrote.told else {
+        let WriteOutcome::Done { replicas, owners, durability: Durability::Synced } = wrote.told else {
             return;
         };
-        let owners = replicas.saturating_sub(fallbacks);
         let add = |acknowledged: &mut Acknowledged| {
             acknowledged.writes.insert(self.pasts.nth(write));
             acknowledged.overcome.unite(self.pasts.before(write));
         };
-        let Circumstances { n, wiped, restored, copied_us, .. } = self.circumstances;
+        let Circumstances { n, wiped, disks_wiped, restored, copied_us, .. } = self.circumstances;
         if owners > wiped {
             // What a restored disk has in its copy it never lost: no owner more is asked for because of it.
             let spared = if at_us < copied_us { restored } else { 0 };
             let worth = owners.saturating_add(spared).min(n);
             add(self.acknowledged.entry((wrote.place, worth)).or_default());
         }
-        if replicas > wiped {
+        if owners > wiped || replicas > disks_wiped {
             add(self.lasting.entry(wrote.place).or_default());
         }
     }

@@ -99,7 +99,7 @@ pub enum Check {
     /// Of each version of the declared state there is one, everywhere; no node goes back; a commit that succeeded is in it
     /// (M1). Judged from the nodes, like all that follow.
     OneRing,
-    /// Every replica list has N distinct members (M3).
+    /// Every replica list has N distinct members (M3). The cluster's N, R and W change only as planned.
     Distinct,
     /// A node that was told of a later start of its own speaks as a later one (M4).
     BootsGrow,
@@ -144,10 +144,12 @@ impl fmt::Display for Violation {
 /// Under which conditions a history came about.
 #[derive(Debug, Clone, Copy)]
 pub struct Circumstances {
-    /// N.
+    /// N, on the scale of the history.
     pub n: u8,
-    /// How many disks lost anything: were wiped, restored from a copy, or had a record damaged.
+    /// How many owners of a key lost anything at most: were wiped, restored from a copy, or had a record damaged.
     pub wiped: u8,
+    /// The same of all disks. A lost zone takes fallbacks too.
+    pub disks_wiped: u8,
     /// How many of those were restored. A node that was not started again between the copy and the end of that disk cannot know that
     /// it was: until it is compared with all others, what it had confirmed since the copy is missing there.
     pub restored: u8,

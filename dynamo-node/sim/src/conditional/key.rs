@@ -14,7 +14,7 @@ use super::{BucketKind, Usage};
 use crate::check::linearizable::{Action, Condition, Operation, Outcome};
 use crate::rng::Rng;
 use crate::setup::{LWW, SIBLINGS};
-use crate::world::World;
+use crate::world::{Access, World};
 
 /// The number of requests in a [`Usage::Session`].
 pub(super) const SESSION_STEPS: u64 = 6;
@@ -113,14 +113,18 @@ impl KeyHistory {
 
     /// Appends a request to the history. Its outcome is unknown until it is answered.
     pub(super) fn begin(&mut self, world: &mut World, bucket: BucketId, form: Form, action: Action) -> Verb {
-        let (quorum, rng, key) = (world.setup.quorum, &mut world.rng, self.key.clone());
+        let is_ordinary = self.bucket != BucketKind::Linearizable;
+        // A linearizable bucket must not honour a request for a weak quorum.
+        let [r, w] = [Access::Read, Access::Write].map(|access| {
+            if is_ordinary { world.at_least(access, world.scale().n() / 2 + 1) } else { Some(1) }
+        });
+        let (rng, key) = (&mut world.rng, self.key.clone());
         // An old version must not match again, even after a purge.
         let mut known = self.entries.iter().filter_map(|entry| entry.seen.as_ref());
         let seen =
             if rng.chance(100) { known.find(|seen| !seen.values.is_empty()) } else { known.next_back() };
         let seen = seen.filter(|_| form == Form::IfMatch || action == Action::Delete || rng.chance(600));
         let seen = seen.filter(|_| action != Action::Read && !matches!(form, Form::If(_)));
-        let is_ordinary = self.bucket != BucketKind::Linearizable;
         let known_value = seen.and_then(|seen| seen.values.first().copied());
         let condition = match form {
             Form::Plain if is_ordinary || seen.is_none() => Condition::Always,
@@ -131,13 +135,11 @@ impl KeyHistory {
         };
         let value = if let Action::Set(number) = action { Some(value_of(number)) } else { None };
         let ttl_ms = (self.usage == Usage::Lease && value.is_some()).then(|| rng.pick(&[20, 300, 2_000]));
-        // A linearizable bucket must not honour a request for a weak quorum.
-        let replicas = |own: u8| Some(if is_ordinary { own.max(quorum.n() / 2 + 1) } else { 1 });
         let strict = Some(is_ordinary);
         let verb = match (form, action) {
-            (Form::Plain, Action::Read) => Verb::Get(Get { bucket, key, r: replicas(quorum.r()), strict }),
+            (Form::Plain, Action::Read) => Verb::Get(Get { bucket, key, r, strict }),
             (Form::Plain, _) => {
-                let (context, w) = (seen.and_then(|seen| seen.context.clone()), replicas(quorum.w()));
+                let context = seen.and_then(|seen| seen.context.clone());
                 Verb::Put(Put {
                     bucket,
                     key,

@@ -7,7 +7,8 @@ use dynamo_core::store::op::Minters;
 use dynamo_core::store::{Effected, LaneOp, MemoryStore, OpKind, Reaped};
 use dynamo_core::time::Timestamp;
 
-use super::{Done, Mutant, decoded};
+use super::store::Done;
+use super::{Mutant, decoded};
 use crate::options::Options;
 use crate::typed::{Profile, Shape, Usage};
 

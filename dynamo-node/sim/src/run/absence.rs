@@ -1,5 +1,7 @@
 //! Checks availability after convergence, with one member down for good and another restarted.
 
+use shared::quorum::Quorum;
+
 use crate::check::{Check, Violation};
 use crate::disk::Stop;
 use crate::manners::{Deed, Job};
@@ -7,7 +9,7 @@ use crate::network::{Rule, Side, What};
 use crate::platters::differences_without;
 
 use super::Run;
-use crate::world::POLL_US;
+use crate::world::{POLL_US, quorum_of};
 
 /// How long a request may take while a member is away, in milliseconds, its retries included; and for each record on the links more.
 const PATIENCE_MS: u64 = 3_000;
@@ -36,9 +38,11 @@ impl Run {
     /// One member is away for good, and another is restarted meanwhile: every key is read and written with the cluster's own R
     /// and W, and all others come to hold the same.
     pub(super) fn absence(&mut self) -> Result<(), Violation> {
-        let quorum = self.options.setup.quorum;
-        let members = self.world.members();
-        if quorum.r().max(quorum.w()) >= quorum.n() || members.len() < usize::from(quorum.n()) {
+        let (state, members) = (self.world.in_force(), self.world.members());
+        let needs_all = |quorum: Quorum| quorum.r().max(quorum.w()) >= quorum.n();
+        if self.world.lists().any(|list| needs_all(quorum_of(state, list)))
+            || members.len() < usize::from(state.quorum.n())
+        {
             return Ok(());
         }
         let away = self.world.rng.pick(&members);
@@ -64,9 +68,11 @@ impl Run {
             self.pause(4_000_000)?;
             self.world.sometimes.count("restarted while another member was away");
         }
-        self.serve(away, how)?;
-        self.update_all(None, Some(away))?;
-        self.increment_without(away)?;
+        if self.serve(&format!("{} is away ({how:?})", self.world.machine(away).me.name))? {
+            self.world.sometimes.count("served with a member away");
+        }
+        self.update_all(None, &[away])?;
+        self.increment_without(&[away])?;
         if matches!(how, Away::Stopped | Away::CutOff) {
             self.pause(2 * POLL_US)?;
             if let Some(what) = self.world.member_that_is_wrong(Some(away)) {
@@ -105,8 +111,10 @@ impl Run {
         world.look_at_links();
     }
 
-    fn serve(&mut self, away: usize, how: Away) -> Result<(), Violation> {
-        let patience_ms = PATIENCE_MS + 20 * self.options.setup.record_us / 1_000;
+    /// Reads and writes every key with the cluster's R and W. Returns whether all requests succeeded.
+    pub(super) fn serve(&mut self, circumstance: &str) -> Result<bool, Violation> {
+        let setup = &self.options.setup;
+        let patience_ms = PATIENCE_MS + (20 * setup.record_us + 10 * setup.round_trip_max_us()) / 1_000;
         for place in 0..self.places() {
             let write = Deed::Write {
                 context: None,
@@ -119,15 +127,13 @@ impl Run {
                 let before = self.answered();
                 self.job(Job { place, deed, strict: None, quorum: None, patience_ms })?;
                 if self.answered() == before {
-                    let name = &self.world.machine(away).me.name;
-                    let what = format!("place {place} cannot be {what} while {name} is away ({how:?})");
+                    let what = format!("place {place} cannot be {what} while {circumstance}");
                     self.violations.push(self.violation(Check::Service, what));
-                    return Ok(());
+                    return Ok(false);
                 }
             }
         }
-        self.world.sometimes.count("served with a member away");
-        Ok(())
+        Ok(true)
     }
 
     fn converge_without(&mut self, away: usize) -> Result<(), Violation> {

@@ -58,7 +58,8 @@ impl Run {
 
     /// Roughly how long an update takes without faults.
     fn round_us(&self) -> u64 {
-        4 * self.options.setup.delay_max_us + 10_000 * self.options.setup.disk_slowness
+        let setup = &self.options.setup;
+        4 * setup.delay_max_us + 2 * setup.round_trip_max_us() + 10_000 * setup.disk_slowness
     }
 
     pub(super) fn burst(&mut self, key: Option<usize>) {
@@ -131,12 +132,8 @@ impl Run {
         world.alarm(300_000, Alarm::Upgrade);
     }
 
-    /// Updates every key through any member but the one that is away. `None` writes a new value.
-    pub(super) fn update_all(
-        &mut self,
-        action: Option<Action>,
-        away: Option<usize>,
-    ) -> Result<(), Violation> {
+    /// Updates every key through any member but those that are away. `None` writes a new value.
+    pub(super) fn update_all(&mut self, action: Option<Action>, away: &[usize]) -> Result<(), Violation> {
         if self.world.in_force().protocol < Protocol::NEWEST {
             return Ok(());
         }
@@ -145,26 +142,21 @@ impl Run {
                 continue;
             };
             if !self.is_updated(key, action, away)? {
-                let when = away.map_or("after healing".to_owned(), |away| format!("without n{}", away + 1));
+                let when = if away.is_empty() { "after healing".to_owned() } else { self.without(away) };
                 return Err(self.violation(Check::Progress, format!("{row:?} cannot be updated {when}")));
             }
             let state = self.world.in_force();
             let placed = state.placed(state.partitions.of(row.token()));
-            if away.is_some_and(|away| placed.is_holder(self.world.machine(away).me.node)) {
+            if away.iter().any(|&away| placed.is_holder(self.world.machine(away).me.node)) {
                 self.world.sometimes.count("update applied with an owner away");
             }
         }
         Ok(())
     }
 
-    fn is_updated(
-        &mut self,
-        key: usize,
-        action: Option<Action>,
-        away: Option<usize>,
-    ) -> Result<bool, Violation> {
+    fn is_updated(&mut self, key: usize, action: Option<Action>, away: &[usize]) -> Result<bool, Violation> {
         let members: Vec<usize> =
-            self.world.members().into_iter().filter(|&member| Some(member) != away).collect();
+            self.world.members().into_iter().filter(|member| !away.contains(member)).collect();
         for _ in 0..PROBES_MAX {
             self.await_clients()?;
             let member = self.world.rng.pick(&members);
@@ -176,6 +168,12 @@ impl Run {
             }
         }
         Ok(false)
+    }
+
+    /// Names the machines that are away.
+    pub(super) fn without(&self, away: &[usize]) -> String {
+        let names: Vec<String> = away.iter().map(|&at| self.world.machine(at).me.name.to_string()).collect();
+        format!("without {}", names.join(", "))
     }
 
     fn await_clients(&mut self) -> Result<(), Violation> {

@@ -86,7 +86,7 @@ impl Run {
         let deed =
             Deed::Write { context: None, deletes: false, lives_ms, durability: None, is_forged: false };
         // To every owner: each is asked for its keys below.
-        let quorum = Some(self.options.setup.quorum.n());
+        let quorum = Some(self.world.scale().n());
         self.job(Job { place, deed, strict: Some(true), quorum, patience_ms: 4_000 })?;
         for _ in 0..2 * members.len() {
             let (read, before) = (self.workload.history.reads.len(), self.answered());

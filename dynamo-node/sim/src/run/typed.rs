@@ -51,12 +51,13 @@ impl Run {
         }
     }
 
-    /// A convergent update must succeed through any member but the one that is away.
-    pub(super) fn increment_without(&mut self, away: usize) -> Result<(), Violation> {
+    /// A convergent update must succeed through any member but those that are away.
+    pub(super) fn increment_without(&mut self, away: &[usize]) -> Result<(), Violation> {
         if self.options.typed.is_none() || self.world.in_force().protocol < Protocol::NEWEST {
             return Ok(());
         }
-        let members: Vec<usize> = self.world.members().into_iter().filter(|&member| member != away).collect();
+        let members: Vec<usize> =
+            self.world.members().into_iter().filter(|member| !away.contains(member)).collect();
         for _ in 0..PROBES_MAX {
             let member = self.world.rng.pick(&members);
             let key = self.typed.probe(&mut self.world, member, PROBE_TIMEOUT_US);
@@ -66,7 +67,7 @@ impl Run {
                 return Ok(());
             }
         }
-        Err(self.violation(Check::Progress, format!("no counter can be incremented without n{}", away + 1)))
+        Err(self.violation(Check::Progress, format!("no counter can be incremented {}", self.without(away))))
     }
 
     /// Sends a request on every typed key to all its owners.

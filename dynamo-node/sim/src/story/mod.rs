@@ -153,7 +153,8 @@ impl Cluster {
         }
     }
 
-    fn row(&self, key: &str) -> Row {
+    /// The row of a key in the current bucket.
+    pub fn row(&self, key: &str) -> Row {
         Row::new(self.bucket, key_of(key))
     }
 

@@ -9,6 +9,7 @@ use dynamo_core::row::Row;
 use shared::error::Failure;
 use shared::id::{OperationId, PlanId, RequestId};
 use shared::wire::admin::{Admin, AdminResult, Commit, Done};
+use shared::wire::control::Command;
 use shared::wire::look::{Look, Seen};
 use shared::wire::operation::OperationState;
 use shared::wire::plan::Change;
@@ -165,6 +166,32 @@ impl Cluster {
 
     fn commit(&mut self, number: usize, changes: Vec<Change>, insist: bool) -> Result<OperationId, Failure> {
         self.admin(number, Admin::Stage { changes })?;
+        self.commit_staged(number, insist)
+    }
+
+    /// Stages a replication factor with these changes, reads the plan and commits it, through one node.
+    ///
+    /// # Panics
+    /// If the node does not answer.
+    pub fn change_replicas(
+        &mut self,
+        number: usize,
+        replicas: u8,
+        changes: Vec<Change>,
+    ) -> Result<OperationId, Failure> {
+        let stage = Command::StageReplicas { changes, replicas };
+        match self.call(number - 1, |call| Input::Command(call, somebody(), stage)) {
+            Some(Reply::Admin(staged)) => staged?,
+            other => panic!("an administrator was answered with {other:?}"),
+        };
+        self.commit_staged(number, false)
+    }
+
+    /// Reads the plan of what is staged and commits it, through one node.
+    ///
+    /// # Panics
+    /// If the node does not answer.
+    pub fn commit_staged(&mut self, number: usize, insist: bool) -> Result<OperationId, Failure> {
         let plan = self.plan(number);
         match self.admin(number, Admin::Commit(Commit { plan, insist, without_majority: None }))? {
             Done::Committed { operation, .. } => Ok(operation),

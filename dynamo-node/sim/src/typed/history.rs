@@ -24,7 +24,7 @@ pub(crate) enum Command {
     },
 }
 
-/// The quorums of a request. Those of consensus are a strict majority.
+/// The quorums of a request, on the scale of the history. Those of consensus are a strict majority.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Quorums {
     pub(crate) r: u8,

@@ -27,7 +27,7 @@ use crate::commands::{any_member, cluster_time, skewed_time};
 use crate::event::Alarm;
 use crate::mutant::Mutant;
 use crate::setup::LWW;
-use crate::world::World;
+use crate::world::{Access, World};
 
 use choice::Chooser;
 use element::REQUESTS_MAX;
@@ -59,6 +59,10 @@ struct Sending {
     machine: usize,
     deadline_us: u64,
     retries: Retries,
+    /// The R and W in the request.
+    asked: [Option<u8>; 2],
+    /// The oldest metadata version that it can be coordinated by.
+    oldest_version: u64,
     /// `None` during a pause.
     call: Option<CallId>,
 }
@@ -127,7 +131,7 @@ impl Clients {
 
     /// Sends one request to all owners of a key, after the replicas have converged.
     pub(crate) fn finish(&mut self, world: &mut World, key: usize, command: Command) {
-        let quorums = Quorums::strict(world.setup.quorum.n());
+        let quorums = Quorums::strict(world.scale().n());
         let entry = Entry { is_final: true, ..Entry::new(command, quorums, world.now_us) };
         let machine = any_member(world);
         self.begin(world, Client::new(key, 0), entry, machine, TIMEOUT_US);
@@ -135,7 +139,7 @@ impl Clients {
 
     /// Increments a new counter through this machine, with the cluster's quorums. Returns its key.
     pub(crate) fn probe(&mut self, world: &mut World, machine: usize, timeout_us: u64) -> Option<usize> {
-        let (key, quorum) = (self.create(world, Usage::Edits, Shape::Counter)?, world.setup.quorum);
+        let (key, quorum) = (self.create(world, Usage::Edits, Shape::Counter)?, world.scale());
         let operations = vec![Operation::Increment(element::amount(0))];
         let command = Command::Update { operations, is_convergent: true, version: None };
         let quorums = Quorums { r: quorum.r(), w: quorum.w(), is_strict: world.setup.strict };
@@ -187,7 +191,7 @@ impl Clients {
         let mut chooser = Chooser {
             key,
             previous: client.entry,
-            quorum: world.setup.quorum,
+            quorum: world.scale(),
             conditional_per_mille: self.conditional_per_mille,
             restores_by_increment: world.mutant == Some(Mutant::RestoresByIncrement),
             rng: &mut world.rng,
@@ -209,13 +213,19 @@ impl Clients {
         // The checks must know when a TTL starts.
         let is_skewed = matches!(entry.command, Command::Put { ttl_ms: None, .. });
         let sent_ms = if is_skewed { skewed_time(world, machine) } else { cluster_time(world, machine) };
-        let mut request = Request::new(RequestId(world.rng.draw_u128()), sent_ms, 0, verb(key, &entry));
+        // Only the default is a quorum of every list while N changes.
+        let is_default = |count| world.setup.changes_replicas() && count == world.scale().w();
+        let asked = [entry.quorums.r, entry.quorums.w]
+            .map(|count| (!is_default(count)).then(|| world.explicit(count)));
+        let mut request =
+            Request::new(RequestId(world.rng.draw_u128()), sent_ms, 0, verb(key, &entry, asked));
         request.options.reads_collections = true;
         if matches!(entry.command, Command::Put { .. }) {
             request.options.stamping = Stamping::At(sent_ms * 1_000);
         }
         let (deadline_us, retries) = (world.now_us + timeout_us, Retries::new(request));
-        client.request = Some(Sending { machine, deadline_us, retries, call: None });
+        let oldest_version = world.oldest_version();
+        client.request = Some(Sending { machine, deadline_us, retries, asked, oldest_version, call: None });
         client.entry = Some(key.entries.len());
         key.entries.push(entry);
         self.attempt(world, client);
@@ -239,7 +249,8 @@ impl Clients {
     fn answered(&mut self, world: &mut World, mut client: Client, result: Result<Answer, Failure>) {
         let Client { key, entry: Some(entry), request: Some(sending), .. } = &mut client else { return };
         world.trace.line(world.now_us, None, || format!("typed-{key} request {entry}: {result:?}"));
-        let Some(entry) = self.keys.get_mut(*key).and_then(|key| key.entries.get_mut(*entry)) else { return };
+        let Some(KeyHistory { row, entries, .. }) = self.keys.get_mut(*key) else { return };
+        let Some(entry) = entries.get_mut(*entry) else { return };
         entry.response = match sending.retries.next(result, sending.left_ms(world)) {
             Next::Again(pause_ms) => {
                 sending.call = None;
@@ -256,6 +267,12 @@ impl Clients {
         };
         if !matches!(entry.response, Response::Unknown) {
             entry.ended_us = world.now_us;
+            let counted =
+                |access, asked| world.counted(access, asked, sending.oldest_version, Some(row.token()));
+            let [r, w] = sending.asked;
+            // The cluster's N may have changed since the client chose them.
+            entry.quorums.r = entry.quorums.r.min(counted(Access::Read, r));
+            entry.quorums.w = entry.quorums.w.min(counted(Access::Write, w));
         }
         let longest_us = if client.left == 0 { 1 } else { world.rng.pick(&[10, 10, 3_000, 60_000]) };
         let think_us = world.rng.between(1, longest_us);
@@ -281,9 +298,9 @@ impl Sending {
     }
 }
 
-fn verb(history: &KeyHistory, Entry { command, quorums, .. }: &Entry) -> Verb {
+fn verb(history: &KeyHistory, Entry { command, quorums, .. }: &Entry, [r, w]: [Option<u8>; 2]) -> Verb {
     let (bucket, key) = (history.row.bucket(), history.row.key().clone());
-    let (r, w, strict) = (Some(quorums.r), Some(quorums.w), Some(quorums.is_strict));
+    let strict = Some(quorums.is_strict);
     match command.clone() {
         Command::Get => Verb::Get(Get { bucket, key, r, strict }),
         Command::Put { value, ttl_ms, read } => {

@@ -12,7 +12,7 @@ use dynamo_core::version::VectorClock;
 use shared::id::NodeId;
 use shared::token::PartitionId;
 
-use super::World;
+use super::{World, quorum_of};
 use crate::check::Check;
 
 /// What another machine held at some time, safely: its rows with their clocks.
@@ -59,10 +59,9 @@ impl World {
             return;
         };
         let state = &declared.state;
-        let mut needed = state.quorum.n() - state.quorum.w();
-        if machine.lacks_data {
-            needed = (needed + 1).min(state.quorum.n() - 1);
-        }
+        let spare = |owners: &[NodeId]| owners.len() - usize::from(quorum_of(state, owners).w());
+        let needed =
+            |owners: &[NodeId]| (spare(owners) + usize::from(machine.lacks_data)).min(owners.len() - 1);
         let wrong = state.answered_by(machine.me.node).find(|&partition| {
             let sources = |owners: &[NodeId]| {
                 let caught_up = |(other, snapshot): &&(usize, Snapshot)| {
@@ -71,12 +70,11 @@ impl World {
                 };
                 machine.held_by_others.iter().filter(caught_up).count()
             };
-            let is_enough = |owners: &[NodeId]| {
-                owners.contains(&machine.me.node) && sources(owners) >= usize::from(needed)
-            };
+            let is_enough =
+                |owners: &[NodeId]| owners.contains(&machine.me.node) && sources(owners) >= needed(owners);
             // A partition that it has gained since its start comes from N-W+1 old owners (rule P14).
-            let spare = usize::from(state.quorum.n() - state.quorum.w());
-            if machine.ring_at_start.as_ref().is_some_and(|ring| sources(ring.owners(partition)) > spare) {
+            let old = machine.ring_at_start.as_ref().map(|ring| ring.owners(partition));
+            if old.is_some_and(|old| sources(old) > spare(old)) {
                 return false;
             }
             // It may have been compared before the partition was handed over. Until that is done, writes need W of the old owners too.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::Boot;
+use shared::id::{Boot, NodeId};
 
 use super::World;
 use crate::machine::Machine;
@@ -83,8 +83,14 @@ impl World {
             self.ledger.keys().any(|row| self.machine(member).disk.live.damaged.contains(row))
         };
         let members = self.members();
-        let losses = members.iter().filter(|&&member| rebuilds(member) || is_corrupt(member)).count();
-        if members.into_iter().any(rebuilds) && losses >= usize::from(self.in_force().key_majority()) {
+        let lacks = |member: &usize| rebuilds(*member) || is_corrupt(*member);
+        let loses_majority = |list: &[NodeId]| {
+            // A zone can lose many disks and still only a minority of each list.
+            let owners = list.iter().filter_map(|&owner| self.position_of(owner));
+            let suspects = if self.setup.wan.is_some() { owners.collect() } else { members.clone() };
+            suspects.into_iter().filter(lacks).count() > list.len() / 2
+        };
+        if members.iter().copied().any(rebuilds) && self.lists().any(loses_majority) {
             self.void_guarantees();
         }
     }

@@ -96,11 +96,13 @@ impl World {
     fn check_laws(&mut self, row: &Row, record: Arc<Record>) {
         let state = self.in_force();
         let is_moving = state.placed(state.partitions.of(row.token())).next.is_some();
+        let is_resizing = self.is_resizing(row.token());
         let states = self.typed_states.entry(row.clone()).or_default();
         if states.contains(&record) {
             return;
         }
         self.sometimes.add("typed record written during a move", is_moving.into());
+        self.sometimes.add("typed record written while N changed", is_resizing.into());
         // The laws do not cover truncated clocks, forgotten request ids, or dots that consensus has reused.
         let is_exempt = self.cut_rows.contains(row)
             || self.forgetful_rows.contains(row)

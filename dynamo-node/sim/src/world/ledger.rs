@@ -6,7 +6,7 @@ use dynamo_core::record::{Ballot, History, Motion, Proposal, Record};
 use dynamo_core::row::Row;
 use dynamo_core::state::ClusterState;
 use dynamo_core::version::Actor;
-use shared::id::{BucketId, RequestId};
+use shared::id::{BucketId, NodeId, RequestId};
 use shared::wire::cluster::Phase;
 
 use super::World;
@@ -84,12 +84,14 @@ impl World {
 
     /// A node has asked its store to commit a proposal.
     pub(super) fn note_decision(&mut self, row: &Row, ballot: Ballot, proposal: &Proposal) {
-        let rounds = self.ledger.entry(row.clone()).or_default();
-        let Some(round) = rounds.proposals.get_mut(&ballot).filter(|round| !round.is_decided) else { return };
-        if round.acceptors.len() <= usize::from(self.setup.quorum.n() / 2) {
+        let round = self.ledger.get(row).and_then(|rounds| rounds.proposals.get(&ballot));
+        let Some(round) = round.filter(|round| !round.is_decided) else { return };
+        if !self.is_majority(row, &round.acceptors) {
             let what = format!("{ballot:?} is committed, but only {:?} accepted it", round.acceptors);
             return self.breaks_consensus(Check::Undecided, row, &what);
         }
+        let rounds = self.ledger.entry(row.clone()).or_default();
+        let Some(round) = rounds.proposals.get_mut(&ballot) else { return };
         round.is_decided = true;
         rounds.counters.insert(round.counter);
         if let Some((counter, request)) = version_of(&record_of(proposal))
@@ -99,6 +101,19 @@ impl World {
         }
         self.check_chain(row, ballot);
         self.count_decision(row);
+    }
+
+    /// Where N changes, acceptors must be a majority of each of the key's lists in some version.
+    fn is_majority(&self, row: &Row, acceptors: &BTreeSet<usize>) -> bool {
+        if !self.setup.changes_replicas() {
+            return acceptors.len() > usize::from(self.setup.quorum.n() / 2);
+        }
+        let has_accepted =
+            |node: &&NodeId| self.position_of(**node).is_some_and(|at| acceptors.contains(&at));
+        self.register.states.iter().rev().any(|declared| {
+            let mut lists = declared.state.placed(declared.state.partitions.of(row.token())).lists();
+            lists.all(|list| list.iter().filter(has_accepted).count() > list.len() / 2)
+        })
     }
 
     fn check_chain(&mut self, row: &Row, ballot: Ballot) {
@@ -120,6 +135,7 @@ impl World {
             ("proposal decided after an owner lost data", has_wiped),
             ("proposal decided in a move with a wiped node", has_wiped && placed.next.is_some()),
             ("proposal decided after a purge", purged.is_some()),
+            ("proposal decided while N changed", self.is_resizing(row.token())),
             ("proposal decided among five owners", placed.current.len() == 5),
         ];
         for (case, applies) in cases {

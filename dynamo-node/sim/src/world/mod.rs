@@ -12,12 +12,16 @@ mod ledger;
 mod life;
 mod linking;
 mod post;
+mod quorums;
+mod replication;
 mod storage;
 mod telling;
 mod watching;
+mod zones;
 
 pub(crate) use addressing::AddressBook;
 pub(crate) use comparing::Snapshot;
+pub(crate) use quorums::{Access, quorum_of};
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -90,6 +94,10 @@ pub struct World {
     pub bytes_sent: u64,
     /// Until when records are under way on each link, in microseconds, by sender and receiver.
     busy_until_us: BTreeMap<(usize, usize), u64>,
+    /// The same for all messages between two zones.
+    wan_busy_until_us: BTreeMap<(usize, usize), u64>,
+    /// The latency of each open call from another zone, in microseconds.
+    far_calls: BTreeMap<CallId, u64>,
     /// All chance.
     pub rng: Rng,
     /// Every machine.
@@ -189,6 +197,8 @@ impl World {
             records_sent: 0,
             bytes_sent: 0,
             busy_until_us: BTreeMap::new(),
+            wan_busy_until_us: BTreeMap::new(),
+            far_calls: BTreeMap::new(),
             rng,
             machines,
             network,
@@ -265,12 +275,20 @@ impl World {
 
     /// Sends a client's, an onlooker's or an administrator's question to a machine. It may never be answered.
     pub fn ask(&mut self, machine: usize, question: impl FnOnce(CallId) -> Input) -> CallId {
-        self.calls += 1;
-        let call = CallId(self.calls);
-        let delay_us = self.rng.between(50, 800);
+        self.ask_in(0, machine, question)
+    }
+
+    fn ask_in(&mut self, latency_us: u64, machine: usize, question: impl FnOnce(CallId) -> Input) -> CallId {
+        let call = self.next_call();
+        let delay_us = latency_us + self.rng.between(50, 800);
         let life = self.machine(machine).life;
         self.arrange(machine, life, delay_us, Local::Ask(Box::new(question(call))));
         call
+    }
+
+    fn next_call(&mut self) -> CallId {
+        self.calls += 1;
+        CallId(self.calls)
     }
 
     /// A machine.

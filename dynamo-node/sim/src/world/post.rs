@@ -83,6 +83,7 @@ impl World {
             return self.sometimes.count("message lost");
         }
         let sent_us = self.leaves_at(from, to, records(&envelope.body));
+        let sent_us = self.crosses_at(from, to, bytes.len(), sent_us);
         self.bytes_sent += bytes.len() as u64;
         match self.network.fate(from, to, sent_us, &mut self.rng) {
             Fate::Lost => self.sometimes.count("message lost"),

@@ -11,7 +11,7 @@ use dynamo_core::version::Dot;
 use shared::id::NodeId;
 use shared::wire::cluster::Phase;
 
-use super::World;
+use super::{World, quorum_of};
 use crate::disk::{Reached, Task};
 use crate::event::Local;
 use crate::machine::Machine;
@@ -191,9 +191,9 @@ impl World {
             has.then_some(position)
         };
         let placed = state.placed(state.partitions.of(row.token()));
-        let w = usize::from(state.quorum.w());
         // An owner, or who stands in for one: each disk counts once.
         let enough = |list: &[NodeId]| {
+            let w = usize::from(quorum_of(state, list).w());
             let stand_in = list.iter().filter(|node| has(node).is_none());
             let keepers = stand_in.flat_map(|&owner| self.keepers_but(at, owner, row, &record));
             list.iter().filter_map(has).chain(keepers).collect::<BTreeSet<usize>>().len() >= w

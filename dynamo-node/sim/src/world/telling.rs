@@ -115,6 +115,9 @@ impl World {
     pub(super) fn tell(&mut self, position: usize, input: Input) {
         let now_us = self.now_us;
         Witness::told(&input, &mut self.sometimes);
+        if let Input::Linked(peer) = input {
+            self.report_round_trip(position, peer);
+        }
         self.trace.line(now_us, Some(position), || format!("<- {}", words::of_input(&input)));
         let mut effects = std::mem::take(&mut self.spare);
         let Some(machine) = self.machines.get_mut(position) else { return };
@@ -170,7 +173,7 @@ impl World {
                     if matches!(&reply, Reply::Client(response) if response.is_draining) {
                         self.sometimes.count("answered by a drained node");
                     }
-                    let delay_us = self.rng.between(50, 800);
+                    let delay_us = self.far_calls.remove(&call).unwrap_or(0) + self.rng.between(50, 800);
                     self.queue.push(self.now_us + delay_us, Event::Replied(call, Box::new(reply)));
                 }
                 Effect::Publish(notice) => self.note(position, &notice),

@@ -13,7 +13,7 @@ use shared::wire::look::Liveness;
 use shared::wire::operation::{Operation, OperationState};
 use shared::wire::plan::Change;
 
-use super::World;
+use super::{World, quorum_of};
 use crate::check::Check;
 use crate::machine::Machine;
 use crate::register::{Acknowledged, Version};
@@ -43,9 +43,9 @@ impl World {
         stay >= usize::from(state.quorum.n()) || self.machines.iter().any(waits)
     }
 
-    /// A write was acknowledged as synced by so many owners.
+    /// A write was acknowledged as synced by so many owners, on the scale of the history.
     pub(crate) fn acknowledged(&mut self, row: Row, dots: Vec<Dot>, owners: u8) {
-        if owners >= self.setup.quorum.w() {
+        if owners >= self.scale().w() {
             let write = Acknowledged { row, dots, at_us: self.now_us };
             if let Some(what) = self.is_out_of_sight(&write) {
                 self.breaks(Check::NewOwnersWhole, what);
@@ -76,7 +76,7 @@ impl World {
     /// Whether R of these nodes could be asked and none has it.
     fn is_missed_by(&self, state: &ClusterState, owners: &[NodeId], write: &Acknowledged) -> bool {
         let has_it = |node: &&NodeId| self.position_of(**node).is_some_and(|at| self.has(at, write));
-        owners.iter().filter(has_it).count() + usize::from(state.quorum.r()) <= owners.len()
+        owners.iter().filter(has_it).count() + usize::from(quorum_of(state, owners).r()) <= owners.len()
     }
 
     pub(super) fn breaks(&mut self, check: Check, what: String) {
@@ -151,6 +151,9 @@ impl World {
         if let Some(operation) = operation {
             self.register.begun.entry(operation).or_insert(self.now_us);
         }
+        if self.setup.changes_replicas() {
+            self.register.states.push(Arc::clone(declared));
+        }
         self.has_whole_lists(state);
         self.keeps_out(state);
         self.hands_over(state);
@@ -159,6 +162,7 @@ impl World {
         if let Some(ended) = ended {
             self.register.ended.insert(ended.id);
             self.ends(state, ended);
+            self.note_replicas(state, ended);
         }
         let rank = |state: &ClusterState| (state.ancestors.len(), state.version);
         let is_decided_anew = state.edition() == self.in_force().edition();
@@ -184,10 +188,18 @@ impl World {
     /// M3.
     fn has_whole_lists(&mut self, state: &ClusterState) {
         let enough = usize::from(state.quorum.n()).min(state.members.len());
+        let factors = &self.setup.replication_factors;
+        let is_whole = |length: usize| {
+            if factors.is_empty() {
+                length >= enough
+            } else {
+                factors.iter().any(|&n| usize::from(n) == length)
+            }
+        };
         let is_wrong = |list: &[NodeId]| {
             let distinct: BTreeSet<&NodeId> = list.iter().collect();
             let are_members = list.iter().all(|node| state.members.contains_key(node));
-            distinct.len() != list.len() || list.len() < enough || !are_members
+            distinct.len() != list.len() || !is_whole(list.len()) || !are_members
         };
         let wrong = state.partitions.iter().find(|&partition| state.placed(partition).lists().any(is_wrong));
         if let Some(partition) = wrong {
@@ -224,7 +236,9 @@ impl World {
                 Phase::Handover => {
                     let before = self.register.joint_since.get(&partition).copied().unwrap_or(0);
                     let current = state.ring.owners(partition);
-                    let fresh = moving.next.iter().copied().filter(|node| !current.contains(node));
+                    let is_resized = moving.next.len() != current.len();
+                    let fresh =
+                        moving.next.iter().copied().filter(|node| is_resized || !current.contains(node));
                     self.have_everything(state, partition, &fresh.collect::<Vec<_>>(), &[], before);
                     self.would_be_read(state, partition, &moving.next);
                 }
@@ -262,7 +276,7 @@ impl World {
                 let called_down = self.register.called_down.get(node).copied().unwrap_or(0);
                 called_down < before_us && self.register.calls_down.iter().all(|(_, down)| down != node)
             };
-            let stayed = |node: &NodeId| before.contains(node);
+            let stayed = |node: &NodeId| before.len() == owners.len() && before.contains(node);
             let concerned =
                 owners.iter().copied().filter(|node| !stayed(node) || (is_compared && was_there(node)));
             let concerned: Vec<NodeId> = concerned.collect();

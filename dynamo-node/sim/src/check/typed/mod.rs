@@ -48,7 +48,9 @@ impl Limits {
 
     /// The same, or the read is the final one and more disks had the write than lost data.
     fn is_owed(&self, write: &Entry, read: &Entry) -> bool {
-        let lasts = write.ended_us < read.began_us && write.quorums.w > self.circumstances.wiped;
+        let Circumstances { wiped, disks_wiped, .. } = self.circumstances;
+        let lost = if write.quorums.is_strict { wiped } else { disks_wiped };
+        let lasts = write.ended_us < read.began_us && write.quorums.w > lost;
         (read.is_final && lasts) || self.precedes(write, read)
     }
 }

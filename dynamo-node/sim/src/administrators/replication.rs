@@ -1,0 +1,116 @@
+//! How administrators change the replication factor, and cancel such a change.
+
+use std::collections::VecDeque;
+
+use dynamo_core::state::ClusterState;
+use shared::id::NodeId;
+use shared::wire::cluster::Phase;
+use shared::wire::plan::Change;
+
+use super::{Administrators, Deed, give_up, healthy, lost, waiting};
+use crate::disk::Stop;
+use crate::event::Alarm;
+use crate::world::World;
+
+/// How often an administrator looks whether an operation has reached its [`Point`], in microseconds.
+const POLL_US: u64 = 10_000;
+
+/// Where an operation is cancelled.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Point {
+    /// A partition is in this phase.
+    Phase(Phase),
+    /// A partition has moved.
+    Settled,
+    /// The same, and one of its former owners is stopped, so that it cannot move back.
+    FormerOwnerDown,
+}
+
+impl Administrators {
+    /// What keeps the final checks from assuming a fixed N, if anything does.
+    pub fn unfinished(&self, world: &World) -> Option<&'static str> {
+        if world.setup.changes_replicas() && self.all.iter().any(|one| one.waits.is_some()) {
+            return Some("an administrator waits for a response");
+        }
+        self.restores_replicas(world).then_some("the replica lists differ in length")
+    }
+
+    /// Whether a plan has to give all lists the cluster's N again.
+    pub(super) fn restores_replicas(&self, world: &World) -> bool {
+        // Below N=3 a majority is all replicas, so no request can ask for all of a longer list.
+        let may_stay = self.leaves_mixed && world.in_force().quorum.n() >= 3;
+        world.setup.changes_replicas() && !may_stay && world.has_mixed_factors()
+    }
+
+    /// Cancels the running operation if it has reached a point, or else looks again soon.
+    pub(super) fn interrupt(&mut self, world: &mut World, number: usize, point: Point) {
+        let Some(one) = self.all.get_mut(number) else { return };
+        let state = world.in_force();
+        let Some(transition) = state.transition.as_ref().filter(|_| !state.limits.is_paused) else {
+            return self.done(world, number);
+        };
+        let is_reached = match point {
+            Point::Phase(phase) => transition.moves.values().any(|moving| moving.phase == phase),
+            Point::Settled | Point::FormerOwnerDown => !transition.settled.is_empty(),
+        };
+        if !is_reached {
+            return world.alarm(POLL_US, Alarm::Administrator(number));
+        }
+        one.todo = [Deed::Cancel(transition.operation)].into();
+        let victim = former_owner(state).and_then(|node| world.position_of(node));
+        let mut wait_us = 0;
+        if let Some(victim) = victim.filter(|_| point == Point::FormerOwnerDown && self.has_faults) {
+            wait_us = world.setup.config.down_after_ms * 1_000 + 300_000;
+            world.was_disturbed = true;
+            world.stop(victim, Stop::Killed);
+            world.alarm(wait_us + 1_500_000, Alarm::Restart(victim));
+        }
+        world.alarm(wait_us, Alarm::Administrator(number));
+    }
+}
+
+/// A node that has given up a partition in the running operation.
+fn former_owner(state: &ClusterState) -> Option<NodeId> {
+    state.transition.as_ref()?.settled.iter().find_map(|(&partition, before)| {
+        before.iter().copied().find(|node| !state.ring.owners(partition).contains(node))
+    })
+}
+
+/// The steps of a change of N, if an administrator wants one now.
+pub(super) fn think_of(world: &mut World) -> Option<VecDeque<Deed>> {
+    let state = world.in_force();
+    if !world.setup.changes_replicas() || state.transition.is_some() || state.limits.is_paused {
+        return None;
+    }
+    let commit = [Deed::Plan, Deed::Commit { insist: world.rng.chance(500) }];
+    if world.has_mixed_factors() && world.rng.chance(300) {
+        return Some(commit.into());
+    }
+    let stage = stage(world).filter(|_| world.rng.chance(700))?;
+    let points =
+        [Point::Phase(Phase::Joint), Point::Phase(Phase::Handover), Point::Settled, Point::FormerOwnerDown];
+    let point = points.get(world.rng.index(2 * points.len())).copied();
+    // A few partitions at a time leave some in every phase.
+    let limit = point.filter(|_| world.rng.chance(500)).map(|_| Deed::Limit(0, world.rng.pick(&[2, 4])));
+    Some(limit.into_iter().chain([stage]).chain(commit).chain(point.map(Deed::Interrupt)).collect())
+}
+
+/// Another N, with the joins that it needs and sometimes with further changes of members.
+fn stage(world: &mut World) -> Option<Deed> {
+    let (lost, mut healthy, mut waiting) = (lost(world), healthy(world), waiting(world));
+    let mut factors = world.setup.replication_factors.clone();
+    factors.retain(|&n| n != world.in_force().quorum.n() && usize::from(n) <= healthy.len() + waiting.len());
+    let rng = &mut world.rng;
+    let replicas = *factors.get(rng.index(factors.len()))?;
+    let n = usize::from(replicas);
+    if !lost.is_empty() {
+        return Some(Deed::StageReplicas(give_up(rng, &lost, &healthy, &waiting, n), replicas));
+    }
+    let joins = (n.saturating_sub(healthy.len()) + usize::from(rng.chance(200))).min(waiting.len());
+    let mut changes: Vec<Change> =
+        waiting.drain(..joins).map(|node| Change::Join { node, weight: 1, zone: None }).collect();
+    while !healthy.is_empty() && healthy.len() + joins > n && rng.chance(250) {
+        changes.push(Change::Leave { node: healthy.swap_remove(rng.index(healthy.len())) });
+    }
+    Some(Deed::StageReplicas(changes, replicas))
+}

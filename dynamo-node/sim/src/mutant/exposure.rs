@@ -1,0 +1,206 @@
+//! The faults and workloads under which each mutant shows.
+
+use super::Mutant;
+use crate::administrators::Government;
+use crate::fault::Class;
+use crate::options::Options;
+
+impl Mutant {
+    /// Whether it shows only where the ring changes.
+    fn needs_administrators(self) -> bool {
+        matches!(
+            self,
+            Self::IgnoresAccepted
+                | Self::IgnoresBallots
+                | Self::CountsJoiners
+                | Self::FillsNothing
+                | Self::StayersSkipFilling
+                | Self::OneWriteQuorum
+                | Self::DropsEarly
+                | Self::ForgetsHintsOfLeavers
+                | Self::LeftUnsaid
+                | Self::CallsWaitingStalled
+        )
+    }
+
+    /// Whether it shows only where what was deleted is reaped.
+    fn needs_reaping(self) -> bool {
+        matches!(
+            self,
+            Self::ReapsOnATimer
+                | Self::ReapsOverLeftovers
+                | Self::StampsIgnored
+                | Self::RestoresUnnoticed
+                | Self::GarbageForgotten
+                | Self::ReapsEntries
+        )
+    }
+
+    /// Sets the options under which its mistake shows: the faults that bring it out, busy clients on few keys.
+    pub(crate) fn expose(self, options: &mut Options) {
+        options.classes = self.classes().to_vec();
+        options.often = 8;
+        options.manners.clients = 5;
+        options.manners.think_ms = 40;
+        options.manners.buffers = false;
+        options.government = None;
+        options.setup.spares = 0;
+        options.setup.config.flaws = self.flaws();
+        if self.needs_administrators() {
+            options.setup.spares = 2;
+            options.government =
+                Some(Government { administrators: 2, loses: self == Self::LeftUnsaid, think_ms: 300 });
+            options.duration_us = 12_000_000;
+        }
+        if self.needs_reaping() {
+            options.setup = options.setup.clone().reaping();
+            options.setup.nodes = 5;
+            let manners = &mut options.manners;
+            manners.keys = 3;
+            manners.writes_per_mille = 350;
+            manners.blind_per_mille = 200;
+            manners.clears_per_mille = 600;
+            manners.season_ms = Some(4_000);
+            manners.patience_max_ms = 1_200;
+            options.often = 2;
+            options.duration_us = 25_000_000;
+        }
+        if self.needs_fallbacks() {
+            options.setup.nodes = 5;
+            options.manners.keys = 1;
+            options.duration_us = 20_000_000;
+        }
+        match self {
+            Self::StartsUncounted
+            | Self::LackStaysNoted
+            | Self::OwnClockDecides
+            | Self::GossipsWithoutPause
+            | Self::HidesHigherStamp
+            | Self::TtlChangeIsAWrite
+            | Self::RestampsDuplicates
+            | Self::StatusGrowsOld => options.is_thorough = true,
+            Self::ScansOneReplica | Self::ScanOmitsTombstones => {
+                (options.is_thorough, options.setup.nodes) = (true, 3);
+                (options.manners.keys, options.manners.clears_per_mille) = (16, 600);
+            }
+            Self::IgnoresNewAddresses => options.setup.learns_addresses = true,
+            Self::NeverWaitsLonger => {
+                options.setup.record_us = 60_000;
+                options.setup.config.handoff_window = 64;
+                options.manners.keys = 24;
+            }
+            Self::SyncedTooEarly | Self::BufferedSaidToBeSynced => options.setup.disk_slowness = 30,
+            Self::ActorReused => {
+                options.setup.disk_slowness = 30;
+                options.manners.keys = 10;
+            }
+            Self::AbsenceAlwaysCounts => {
+                options.setup.nodes = 5;
+                options.setup.delay_max_us = 50_000;
+                options.manners.quorums = Some((1, 3));
+                options.manners.keys = 6;
+                options.manners.think_ms = 20;
+                options.manners.clients = 12;
+            }
+            // What was written before the forgetting has to live on beside what comes after it.
+            Self::MinterOutlivesForgetting => {
+                options.manners.blind_per_mille = 1_000;
+                options.manners.think_ms = 300;
+            }
+            // So few writes for a key that its record forgets no id by itself.
+            Self::RetrySaidToBeSentOnce => {
+                options.setup.nodes = 3;
+                options.manners.keys = 16;
+                options.manners.blind_per_mille = 100;
+            }
+            Self::ForgetsWhatCameSince => options.setup.delay_max_us = 200_000,
+            // Where nobody can stand in for others, who was away is told of what came meanwhile by those who hold it.
+            Self::ReapsOnATimer => options.setup.nodes = 3,
+            Self::ReadsLagBehind => {
+                options.setup.disk_slowness = 50;
+                options.manners.quorums = Some((3, 1));
+            }
+            _ => self.expose_consensus(options),
+        }
+        self.expose_typed(options);
+        self.expose_replication(options);
+    }
+
+    fn classes(self) -> &'static [Class] {
+        match self {
+            Self::SyncedTooEarly | Self::BufferedSaidToBeSynced => &[Class::Blackout],
+            Self::ActorReused => &[Class::PowerCut],
+            Self::SeedReused => &[Class::PowerCut, Class::Kill],
+            Self::SingleClockExpiry => &[Class::ClockJump, Class::Kill],
+            Self::MinterOutlivesForgetting => &[Class::OwnersAway],
+            Self::HintForgottenWhenSent => &[Class::OwnersAway, Class::Loss],
+            Self::ForgetsWhatCameSince => &[Class::OneWay, Class::Split],
+            Self::AbsenceAlwaysCounts => &[Class::Wipe],
+            Self::DamageIsAbsence => &[Class::Damage],
+            Self::DifferencesHidden => &[Class::Kill, Class::Wipe],
+            Self::UnknownSaidToBeRefused => &[Class::Split, Class::Loss, Class::OneWay],
+            Self::IgnoresAccepted | Self::IgnoresBallots => {
+                &[Class::Split, Class::OneWay, Class::Clog, Class::Kill]
+            }
+            Self::CountsJoiners
+            | Self::FillsNothing
+            | Self::StayersSkipFilling
+            | Self::OneWriteQuorum
+            | Self::DropsEarly => &[Class::Split, Class::OneWay, Class::Loss, Class::Kill],
+            Self::ForgetsHintsOfLeavers => &[Class::OwnersAway, Class::Split, Class::Kill],
+            Self::ResendsAfterSilence
+            | Self::ResendsIncrements
+            | Self::ReapsEntries
+            | Self::RetryRenamed
+            | Self::HidesHigherStamp
+            | Self::TtlChangeIsAWrite => &[Class::Loss, Class::SlowNetwork],
+            Self::RestampsDuplicates => &[Class::Freeze, Class::SlowDisk],
+            Self::RetrySaidToBeSentOnce => &[Class::Split, Class::OneWay],
+            Self::LeavesForgotten
+            | Self::RestampsTotals
+            | Self::CutsTypedClocks
+            | Self::RemovesUnseen
+            | Self::SkipsRead
+            | Self::ResetsAtNow
+            | Self::ExpiresDuringMerge
+            | Self::RepliesNotMerged
+            | Self::ScansOneReplica
+            | Self::ScanOmitsTombstones => &[Class::Loss, Class::Split],
+            Self::ReapsOnATimer => &[Class::Split, Class::Kill, Class::Freeze],
+            Self::ReapsOverLeftovers => &[Class::OwnersAway, Class::Rift],
+            Self::StampsIgnored => &[Class::Stragglers],
+            Self::RestoresUnnoticed => &[Class::Restore],
+            Self::PlainVectors
+            | Self::BareWriteShipped
+            | Self::MergeOverwrites
+            | Self::ForgedContextBelieved
+            | Self::ReadsLagBehind
+            | Self::ConflictsForgotten
+            | Self::GarbageForgotten
+            | Self::OwnClockDecides
+            | Self::GossipsWithoutPause
+            | Self::StatusGrowsOld
+            | Self::ListsTooFewKeys
+            | Self::CallsWaitingStalled
+            | Self::ReadThenWrite
+            | Self::PartitionActor
+            | Self::KeepsEmptiedTtl
+            | Self::RestoresByIncrement
+            | Self::LeftUnsaid => &[],
+            Self::IgnoresNewAddresses => &[Class::Move],
+            Self::BootsForgotten | Self::StartsUncounted | Self::LackStaysNoted => {
+                &[Class::Wipe, Class::Kill]
+            }
+            Self::NeverWaitsLonger | Self::IgnoresPending | Self::FallbackVotes => {
+                &[Class::Split, Class::Kill]
+            }
+        }
+    }
+
+    fn needs_fallbacks(self) -> bool {
+        matches!(
+            self,
+            Self::MinterOutlivesForgetting | Self::HintForgottenWhenSent | Self::ForgetsWhatCameSince
+        )
+    }
+}

@@ -1,0 +1,75 @@
+//! The mutants that alter messages between nodes, or responses to clients.
+
+use std::sync::Arc;
+
+use dynamo_core::effect::Reply;
+use dynamo_core::message::{Body, Compare, Envelope, Held, Replicate, Standing, Transfer};
+use dynamo_core::record::{Encoded, Record};
+use dynamo_core::time::Timestamp;
+use shared::error::Failure;
+use shared::id::Boot;
+use shared::wire::rpc::Answer;
+
+use super::{Mutant, decoded};
+
+/// Changes what a node says, as the mutant would.
+pub(crate) fn sending(mutant: Mutant, envelope: &mut Envelope) {
+    match (mutant, &mut envelope.body) {
+        (Mutant::BareWriteShipped, Body::Replicate(Replicate { record, .. })) => keep_newest(record),
+        (Mutant::BareWriteShipped, Body::ReplicateEncoded(asked)) => {
+            let mut record = decoded(&asked.encoded);
+            keep_newest(&mut record);
+            asked.encoded = Encoded::of(&record);
+        }
+        (Mutant::ScansOneReplica, Body::Scanned((_, Ok(batch)))) => batch.entries.clear(),
+        (Mutant::ScanOmitsTombstones, Body::Scanned((_, Ok(batch)))) => {
+            batch
+                .entries
+                .retain(|entry| entry.record.as_ref().is_none_or(|record| record.is_visible(Timestamp(0))));
+        }
+        (Mutant::HidesHigherStamp, Body::Stored { outranked_by, .. }) => *outranked_by = None,
+        (Mutant::LeftUnsaid, body @ Body::Farewell { .. }) => *body = Body::Ping,
+        (Mutant::AbsenceAlwaysCounts, Body::Holding { standing, .. }) => *standing = Standing::Compared,
+        (Mutant::DifferencesHidden, Body::Compare(Compare::Differ { partitions, .. })) => partitions.clear(),
+        (Mutant::CallsWaitingStalled, Body::Transfer(Transfer::Progress(progress)))
+            if progress.filled.is_empty() =>
+        {
+            progress.stalled = Some("nothing has arrived".to_owned());
+        }
+        (Mutant::RepliesNotMerged, Body::Holding { held, .. }) => {
+            if matches!(held, Held::Record(_)) {
+                *held = Held::Same;
+            }
+        }
+        _ => {}
+    }
+}
+
+/// Changes what a node hears, as the mutant would.
+pub(crate) fn hearing(mutant: Option<Mutant>, envelope: &mut Envelope) {
+    match (mutant, &mut envelope.body) {
+        (Some(Mutant::BootsForgotten), Body::Digest(digest)) => digest.your_boot = Boot(0),
+        (Some(Mutant::BootsForgotten), Body::HintsHeld { your_start, .. }) => *your_start = None,
+        _ => {}
+    }
+}
+
+/// Changes what a client is told, as the mutant would.
+pub(crate) fn replying(mutant: Option<Mutant>, reply: &mut Reply) {
+    let (Some(mutant), Reply::Client(response)) = (mutant, reply) else { return };
+    match (mutant, &mut response.result) {
+        (Mutant::UnknownSaidToBeRefused, &mut Err(Failure::OutcomeUnknown { needed, reached })) => {
+            response.result = Err(Failure::QuorumNotMet { needed, reached, uncompared: 0 });
+        }
+        (Mutant::ListsTooFewKeys, Ok(Answer::Keys(page))) => _ = page.keys.pop(),
+        _ => {}
+    }
+}
+
+fn keep_newest(record: &mut Arc<Record>) {
+    let newest = record.siblings.iter().max_by_key(|(dot, sibling)| (sibling.stamp, **dot));
+    let Some((&newest, _)) = newest else { return };
+    if record.siblings.len() > 1 {
+        Arc::make_mut(record).siblings.retain(|&dot, _| dot == newest);
+    }
+}

@@ -1,0 +1,21 @@
+//! The runs that expose the mutants of a change of the replication factor (rule P14).
+
+use shared::quorum::Quorum;
+
+use super::Mutant;
+use crate::options::Options;
+
+impl Mutant {
+    /// Lets the replication factor alternate between 3 and 5, if this mutant needs that.
+    pub(super) fn expose_replication(self, options: &mut Options) {
+        let n = match self {
+            Self::StayersSkipFilling => 5,
+            Self::OneWriteQuorum => 3,
+            _ => return,
+        };
+        let setup = &mut options.setup;
+        (setup.nodes, setup.spares, setup.replication_factors) = (5, 1, vec![3, 5]);
+        setup.quorum = Quorum::majority(n).expect("a small N");
+        options.manners.keys = 8;
+    }
+}

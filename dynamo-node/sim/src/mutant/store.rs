@@ -1,0 +1,166 @@
+//! The mutants that alter a store's operations or results.
+
+use std::sync::Arc;
+
+use dynamo_core::record::Record;
+use dynamo_core::row::Row;
+use dynamo_core::store::change::{leaf_of, leaf_share};
+use dynamo_core::store::op::Minters;
+use dynamo_core::store::{
+    Change, Effected, LaneOp, MemoryStore, OpKind, Query, Raised, ReapEpoch, StoreFailure, StoreView, Ticket,
+};
+use dynamo_core::version::actor::Minter;
+use dynamo_core::version::{Actor, Dot};
+use shared::id::NodeId;
+use shared::level::Durability;
+use shared::token::PartitionId;
+
+use super::{Mutant, decoded, typed};
+
+/// A disk's rows before anything is written, with the mistakes that a store of the mutant makes.
+pub(crate) fn empty_store(mutant: Option<Mutant>) -> MemoryStore {
+    let mut store = MemoryStore::default();
+    store.damage_is_absence = mutant == Some(Mutant::DamageIsAbsence);
+    store.forgets_leaves = mutant == Some(Mutant::LeavesForgotten);
+    store
+}
+
+pub(super) type Done = Result<(Effected, Vec<Change>), StoreFailure>;
+
+/// Runs a lane's operation as the mutant would, if there is one.
+pub(crate) fn run(
+    mutant: Option<Mutant>,
+    mut op: LaneOp,
+    contents: &mut MemoryStore,
+    minters: &mut Minters,
+    run: impl Fn(LaneOp, &MemoryStore, &mut Minters) -> Done,
+) -> Done {
+    let partition = op.partition;
+    let minter = minters.get(&partition).copied();
+    match (mutant, &mut op.kind) {
+        (Some(Mutant::CutsTypedClocks), OpKind::Update { .. }) => {
+            return typed::run_and_cut(op, contents, minters, run);
+        }
+        (Some(Mutant::PlainVectors), OpKind::Coordinate { write, .. }) => {
+            if let Some(Minter { actor, minted: counter @ 1.. }) = minter {
+                write.past.clock.insert(Dot { actor, counter }, write.wall);
+            }
+        }
+        (Some(Mutant::RestampsDuplicates), OpKind::Coordinate { write, .. }) if write.circumstances.blind => {
+            let held = contents.objects.get(&op.row).and_then(|record| record.lww_stamp());
+            write.stamp = write.stamp.max(held.map(|stamp| stamp.next_write(write.request)));
+        }
+        (Some(Mutant::MergeOverwrites), OpKind::Merge { record, .. }) => overwrite(contents, &op.row, record),
+        (Some(Mutant::MergeOverwrites), OpKind::MergeEncoded { encoded, .. }) => {
+            overwrite(contents, &op.row, &decoded(encoded));
+        }
+        (Some(Mutant::ForgetsWhatCameSince), OpKind::ForgetIf { owner, hash }) => {
+            *hash = contents.hinted(*owner, &op.row).map_or(*hash, |record| record.hash());
+        }
+        (
+            Some(mutant),
+            OpKind::Merge { stamped, .. }
+            | OpKind::MergeEncoded { stamped, .. }
+            | OpKind::Refill { stamped, .. }
+            | OpKind::Keep { stamped, .. },
+        ) => {
+            let raised = contents.epoch(partition).raised;
+            match mutant {
+                Mutant::StampsIgnored => *stamped = raised.max(*stamped),
+                Mutant::RestoresUnnoticed if *stamped > raised => {
+                    contents.apply(&raise_to(partition, *stamped));
+                }
+                _ => {}
+            }
+        }
+        _ => {}
+    }
+    let forgets = matches!(op.kind, OpKind::ForgetIf { .. });
+    let mut done = run(op, contents, minters);
+    if let (Some(mutant), Ok((_, changes))) = (mutant, &mut done) {
+        changes.retain(|change| !is_forgotten(mutant, change));
+    }
+    if let (Some(Mutant::MinterOutlivesForgetting), true, Some(minter)) = (mutant, forgets, minter) {
+        minters.insert(partition, minter);
+    }
+    done
+}
+
+fn is_forgotten(mutant: Mutant, change: &Change) -> bool {
+    match change {
+        Change::Conflict { .. } => mutant == Mutant::ConflictsForgotten,
+        Change::Garbage { .. } => mutant == Mutant::GarbageForgotten,
+        _ => false,
+    }
+}
+
+/// Raises a partition's epoch as the mutant would.
+pub(crate) fn raising(
+    mutant: Option<Mutant>,
+    to: u64,
+    partition: PartitionId,
+    done: &mut (Raised, Vec<Change>),
+) {
+    let (raised, changes) = done;
+    if mutant == Some(Mutant::RestoresUnnoticed) && raised.is_behind {
+        let epoch = ReapEpoch { raised: to, had_leftovers: false };
+        *raised = Raised { epoch, is_behind: false };
+        changes.push(raise_to(partition, to));
+    }
+}
+
+fn raise_to(partition: PartitionId, to: u64) -> Change {
+    Change::Epoch { partition, epoch: ReapEpoch { raised: to, had_leftovers: false } }
+}
+
+/// Whether a read sees what is safe instead of what was applied, as the mutant's would.
+pub(crate) fn lags(mutant: Option<Mutant>, query: &Query, ticket: Ticket) -> bool {
+    mutant == Some(Mutant::ReadsLagBehind)
+        && matches!(query, Query::Held { .. } | Query::HeldUnless { .. })
+        && ticket.0.count_ones().is_multiple_of(2)
+}
+
+/// Makes what is there of a row what a record says, as if nothing had been there.
+fn overwrite(contents: &mut MemoryStore, row: &Row, record: &Arc<Record>) {
+    let emptied = Change::Leaf {
+        leaf: leaf_of(row.token()),
+        delta: contents.objects.get(row).map_or(0, |before| leaf_share(row, before.hash()).wrapping_neg()),
+    };
+    if contents.objects.get(row) != Some(record) {
+        contents.apply(&emptied);
+        contents.objects.remove(row);
+    }
+}
+
+/// What a start counts on from: the last actor of each partition, and the count that the disk remembers of it.
+pub(crate) fn minters_from_disk(
+    contents: &MemoryStore,
+    me: NodeId,
+    partition_of: impl Fn(&Row) -> PartitionId,
+) -> Minters {
+    let mut minters = Minters::new();
+    for (row, record) in &contents.objects {
+        let own = record.clock.entries().filter(|(dot, _)| dot.actor.tag() == Actor::tag_of(me));
+        if let Some((dot, _)) = own.max_by_key(|(_, at)| *at) {
+            minters.insert(partition_of(row), Minter::new(dot.actor));
+        }
+    }
+    for (row, record) in &contents.objects {
+        if let Some(minter) = minters.get_mut(&partition_of(row)) {
+            minter.minted = minter.minted.max(record.clock.get(minter.actor));
+        }
+    }
+    minters
+}
+
+/// Changes what a replica is told to store, as the mutant would.
+pub(crate) fn storing(mutant: Mutant, op: &mut LaneOp) {
+    if mutant == Mutant::BufferedSaidToBeSynced {
+        op.durability = Durability::Buffered;
+    }
+}
+
+/// Changes what a node is told of how durable something is, as the mutant would.
+pub(crate) fn reached(mutant: Option<Mutant>, durability: Durability) -> Durability {
+    if mutant == Some(Mutant::BufferedSaidToBeSynced) { Durability::Synced } else { durability }
+}

@@ -1,0 +1,115 @@
+//! What a request's R or W amounts to while the replication factor changes.
+//!
+//! A write and a later read can meet lists of different lengths, so their counts cannot be added up. In such
+//! runs the history has every count on the scale of N=3, R=2, W=2:
+//!
+//! | Count | The request waited for |
+//! |---|---|
+//! | 3 | all owners |
+//! | 2 | the quorum of each list that it used |
+//! | 1 | fewer |
+//!
+//! The count is derived from the request and the metadata. What the coordinator reports cannot lower it.
+
+use dynamo_core::state::ClusterState;
+use shared::id::NodeId;
+use shared::quorum::Quorum;
+use shared::token::Token;
+
+use super::World;
+use crate::machine::Machine;
+
+/// Whether a count is an R or a W.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Access {
+    Read,
+    Write,
+}
+
+impl Access {
+    fn of(self, quorum: Quorum) -> u8 {
+        if self == Self::Read { quorum.r() } else { quorum.w() }
+    }
+}
+
+/// The N, R and W of a replica list.
+pub(crate) fn quorum_of(state: &ClusterState, list: &[NodeId]) -> Quorum {
+    let n = u8::try_from(list.len()).unwrap_or(u8::MAX);
+    state.quorum.resized(n).unwrap_or(state.quorum)
+}
+
+impl World {
+    /// The N, R and W on whose scale the history counts.
+    pub(crate) fn scale(&self) -> Quorum {
+        if self.setup.changes_replicas() { Quorum::DEFAULT } else { self.setup.quorum }
+    }
+
+    /// The R or W that a client sends for a count on that scale.
+    pub(crate) fn explicit(&self, count: u8) -> u8 {
+        self.scale().scale(count, self.in_force().quorum.n())
+    }
+
+    /// The R or W of a client that needs at least so many on that scale. No explicit number is a majority of
+    /// every N, so it takes the default where N changes.
+    pub(crate) fn at_least(&self, access: Access, count: u8) -> Option<u8> {
+        (!self.setup.changes_replicas()).then(|| access.of(self.setup.quorum).max(count))
+    }
+
+    /// The oldest metadata version by which a request that begins now can be coordinated.
+    pub(crate) fn oldest_version(&self) -> u64 {
+        let serves = |machine: &&Machine| {
+            let node = machine.node.as_ref();
+            !machine.is_destroyed && node.is_none_or(|node| node.declared().is_some() && !node.has_left())
+        };
+        let editions = self.machines.iter().filter(serves).filter_map(|machine| machine.edition);
+        editions.map(|edition| edition.version).min().unwrap_or(0)
+    }
+
+    /// The count of a request that has just succeeded, by any version since `oldest`. A listing has no token.
+    pub(crate) fn counted(&self, access: Access, asked: Option<u8>, oldest: u64, token: Option<Token>) -> u8 {
+        if !self.setup.changes_replicas() {
+            return asked.unwrap_or(access.of(self.setup.quorum));
+        }
+        let count = |(cluster, list): (Quorum, Quorum)| {
+            let waited_for = match asked {
+                None => access.of(list),
+                // That version refuses the request.
+                Some(asked) if asked > cluster.n() => return None,
+                Some(asked) if list.n() > cluster.n() => cluster.scale(asked, list.n()),
+                Some(asked) => asked,
+            };
+            Some(1 + u8::from(waited_for >= access.of(list)) + u8::from(waited_for >= list.n()))
+        };
+        self.quorums_since(oldest, token).filter_map(count).min().unwrap_or(1)
+    }
+
+    /// The quorums of the cluster and of each of a key's lists, in every version since `oldest`.
+    fn quorums_since(&self, oldest: u64, token: Option<Token>) -> impl Iterator<Item = (Quorum, Quorum)> {
+        let states = self.register.states.iter().map(|declared| &declared.state);
+        states.filter(move |state| state.version >= oldest).flat_map(move |state| {
+            let partitions = state.partitions.iter();
+            partitions
+                .filter(move |&partition| token.is_none_or(|token| state.partitions.of(token) == partition))
+                .flat_map(|partition| state.placed(partition).lists())
+                .map(|list| (state.quorum, quorum_of(state, list)))
+        })
+    }
+
+    /// Whether a key's lists differ in length.
+    pub(crate) fn is_resizing(&self, token: Token) -> bool {
+        let state = self.in_force();
+        let placed = state.placed(state.partitions.of(token));
+        placed.next.is_some_and(|next| next.len() != placed.current.len())
+    }
+
+    /// Every replica list in force, old and new.
+    pub(crate) fn lists(&self) -> impl Iterator<Item = &[NodeId]> {
+        let state = self.in_force();
+        state.partitions.iter().flat_map(|partition| state.placed(partition).lists())
+    }
+
+    /// Whether some list has another length than the cluster's N.
+    pub fn has_mixed_factors(&self) -> bool {
+        self.lists().any(|list| list.len() != usize::from(self.in_force().quorum.n()))
+    }
+}

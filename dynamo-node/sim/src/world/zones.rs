@@ -1,0 +1,80 @@
+//! Distance between zones: what it does to messages and clients, and what the nodes are told of it.
+
+use dynamo_core::ids::CallId;
+use dynamo_core::input::Input;
+use shared::id::NodeId;
+use shared::token::Token;
+
+use super::World;
+use crate::event::Local;
+use crate::network::{Rule, RuleId, Side, What};
+
+/// The round trip within a zone, in microseconds.
+const LAN_ROUND_TRIP_US: u64 = 200;
+
+impl World {
+    /// Cuts a zone and its clients off from the others. Returns the rules that do it.
+    pub fn cut_off(&mut self, zone: usize) -> [RuleId; 2] {
+        self.sometimes.count("zone cut off");
+        let inside = self.side_of(zone);
+        let rules = [(inside, inside.others()), (inside.others(), inside)]
+            .map(|(from, to)| self.network.add(Rule { from, to, what: What::Cut }));
+        self.look_at_links();
+        rules
+    }
+
+    pub(crate) fn side_of(&self, zone: usize) -> Side {
+        Side::of(self.setup.machines_in(zone))
+    }
+
+    /// [`Self::ask`] by a client in a zone.
+    pub(crate) fn ask_from(
+        &mut self,
+        zone: usize,
+        machine: usize,
+        question: impl FnOnce(CallId) -> Input,
+    ) -> CallId {
+        let other = self.setup.zone_of(machine);
+        let Some(wan) = self.setup.wan.filter(|_| zone != other) else { return self.ask(machine, question) };
+        if self.network.separates(self.side_of(zone), machine)
+            || self.network.separates(self.side_of(other), zone)
+        {
+            return self.next_call();
+        }
+        self.sometimes.count("client asked a node in another zone");
+        let latency_us = wan.latency_us(zone, other);
+        let call = self.ask_in(latency_us, machine, question);
+        self.far_calls.insert(call, latency_us);
+        call
+    }
+
+    /// Where a client in a zone sends a request first: to an owner in its zone, or else to any member there.
+    pub(crate) fn nearest(&mut self, zone: usize, token: Token) -> Option<usize> {
+        let state = self.in_force();
+        let owners = state.placed(state.partitions.of(token)).readers();
+        let mut local = self.members();
+        local.retain(|&at| self.setup.zone_of(at) == zone);
+        let owner = local.iter().copied().find(|&at| owners.contains(&self.machine(at).me.node));
+        owner.or_else(|| local.get(self.rng.index(local.len())).copied())
+    }
+
+    /// When a message that is ready at some time has crossed to its receiver's zone.
+    pub(super) fn crosses_at(&mut self, from: usize, to: usize, bytes: usize, ready_us: u64) -> u64 {
+        let (from, to) = (self.setup.zone_of(from), self.setup.zone_of(to));
+        let Some(wan) = self.setup.wan.filter(|_| from != to) else { return ready_us };
+        let busy_until_us = self.wan_busy_until_us.entry((from, to)).or_default();
+        self.sometimes.add("message queued between zones", (*busy_until_us > self.now_us).into());
+        *busy_until_us = self.now_us.max(*busy_until_us) + wan.transmission_us(bytes);
+        ready_us.max(*busy_until_us) + wan.latency_us(from, to)
+    }
+
+    /// Reports the round-trip time of a link that has just come up, as the daemon does.
+    pub(super) fn report_round_trip(&mut self, position: usize, peer: NodeId) {
+        let (Some(wan), Some(other)) = (self.setup.wan, self.position_of(peer)) else { return };
+        let latency_us = wan.latency_us(self.setup.zone_of(position), self.setup.zone_of(other));
+        let input = Input::RoundTrip(peer, 2 * latency_us + LAN_ROUND_TRIP_US);
+        // Some requests come before the report.
+        let in_us = self.rng.pick(&[0, 0, 0, 200_000]);
+        self.arrange(position, self.machine(position).life, in_us, Local::Ask(Box::new(input)));
+    }
+}
