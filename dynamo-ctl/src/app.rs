@@ -150,12 +150,18 @@ impl App {
 
     /// Connects to use data.
     pub async fn client(&mut self) -> Result<Client, Stop> {
-        let (_, profile) = self.profile()?;
+        let profiles = self.profiles()?;
+        let (name, profile) = profiles.choose(self.global.profile.as_ref()).map_err(Problem::from)?;
         let credentials = profile.credentials(Plane::Client)?;
         let mut met = acquaintances(credentials.identity().cluster);
         let client =
             Client::connect_with(&met.behind(&profile.addresses), &credentials, self.settings()).await?;
         met.meet(client.map().members.values().map(|member| member.address));
+        if let Some(zone) = profiles.preferred_zone(&name)
+            && !client.prefer_zone(&zone)
+        {
+            self.output.note(&format!("no member is in zone `{zone}`; using the nearest zone instead"));
+        }
         self.opened.push(Opened::Client(client.clone()));
         Ok(client)
     }

@@ -18,10 +18,11 @@ use shared::map::{Bucket, ClusterMap, Member};
 use shared::token::Partitions;
 use shared::wire::admin::{Admin, AdminResult, Done};
 use shared::wire::cluster::{ClusterView, RingView};
-use shared::wire::control::{Query, QueryResult, Received, Report};
+use shared::wire::control::{Command, Query, QueryResult, Received, Report};
 use shared::wire::look::{Look, LookResult, Seen};
 use shared::wire::operation::{OperationState, Transfer};
 use shared::wire::plan::{Author, Change, Plan, Proposal, Staged};
+use shared::wire::replication::{ReplicationReport, StagedReplicas};
 use shared::wire::rpc::{Answer, Request, Response, Verb};
 use shared::wire::{Plane, decode, encode};
 use tempfile::TempDir;
@@ -29,7 +30,7 @@ use tempfile::TempDir;
 use crate::app::App;
 use crate::cli::{self, Invocation};
 use crate::exit::Exit;
-use crate::form::sample;
+use crate::form::{change, sample};
 use crate::output::tests::captured;
 use crate::problem::Stop;
 
@@ -38,6 +39,7 @@ pub(crate) struct Fake {
     pub(crate) view: ClusterView,
     pub(crate) ring: RingView,
     pub(crate) plan: Plan,
+    pub(crate) replication: ReplicationReport,
     pub(crate) transfers: Vec<Transfer>,
     pub(crate) buckets: BTreeMap<BucketId, Bucket>,
     /// What a node, counted from 0, answers to a look that nothing else here answers.
@@ -101,6 +103,7 @@ impl FakeCluster {
             view,
             ring: sample::ring(),
             plan,
+            replication: sample::replication(),
             transfers: Vec::new(),
             buckets: BTreeMap::from([(BucketId(1), Bucket::plain("default".parse().unwrap()))]),
             looks: Box::new(|_, _| None),
@@ -215,13 +218,24 @@ async fn converse(connection: Connection, number: usize, fake: Arc<Mutex<Fake>>)
                 Ok(Received::Extension(Query::BucketOptions)) => {
                     encode(&QueryResult::Ok(Report::BucketOptions([].into())))
                 }
+                Ok(Received::Extension(Query::Replication)) => {
+                    encode(&QueryResult::Ok(Report::Replication(fake.replication.clone())))
+                }
+                Ok(Received::Extension(Query::Plan(query))) => {
+                    encode(&QueryResult::Ok(Report::Plan(Box::new(fake.plan_of(query.changes)))))
+                }
                 Ok(Received::Extension(_)) => {
                     encode(&QueryResult::Err(Failure::Refused { reason: "unsupported".into() }))
                 }
                 _ => encode(&fake.look(number, decode("look", &payload).unwrap())),
             },
             Plane::Client => encode(&fake.request(&decode("request", &payload).unwrap())),
-            _ => encode(&fake.change(number, decode("admin", &payload).unwrap())),
+            _ => {
+                match Received::<Admin, Command>::decode(connection.protocol(), "admin", &payload).unwrap() {
+                    Received::Base(change) => encode(&fake.change(number, change)),
+                    Received::Extension(command) => encode(&fake.command(number, command)),
+                }
+            }
         });
     }
 }
@@ -292,6 +306,20 @@ impl Fake {
         }
     }
 
+    fn command(&mut self, number: usize, command: Command) -> AdminResult {
+        let Command::StageReplicas { changes, replicas } = command else {
+            panic!("not in this fixture: {command:?}")
+        };
+        let mut done = self.change(number, Admin::Stage { changes })?;
+        if let Done::Staged { version, numbers } = &mut done {
+            let number = *version * 10 + numbers.len() as u64;
+            let author = Author { name: "alice".into(), serial: "5e".into() };
+            self.replication.staged = Some(StagedReplicas::new(number, replicas, author, sample::NOON_MS));
+            numbers.push(number);
+        }
+        Ok(done)
+    }
+
     fn change(&mut self, number: usize, change: Admin) -> AdminResult {
         self.told.push(change.clone());
         self.told_at.push(number);
@@ -317,9 +345,11 @@ impl Fake {
                 Done::Staged { version, numbers }
             }
             Admin::Clear { numbers } => {
-                let all: Vec<u64> = self.view.staged.iter().map(|staged| staged.number).collect();
+                let all =
+                    change::staged(&self.view, &self.replication).iter().map(|form| form.number).collect();
                 let gone = if numbers.is_empty() { all } else { numbers };
                 self.view.staged.retain(|staged| !gone.contains(&staged.number));
+                self.replication.staged.take_if(|staged| gone.contains(&staged.number));
                 Done::Cleared { version, numbers: gone }
             }
             Admin::Commit(commit) => {
@@ -327,6 +357,7 @@ impl Fake {
                     return Err(Failure::Conflict { reason: "another plan was committed first".into() });
                 }
                 self.view.staged.clear();
+                self.replication.staged = None;
                 self.view.operations = vec![sample::operation()];
                 Done::Committed { version, operation: sample::OPERATION }
             }

@@ -18,7 +18,8 @@ use shared::wire::cluster::{ClusterView, NodeView, RingView, Status};
 use shared::wire::control::Command;
 use shared::wire::look::{Liveness, NodeStatus, Whoami};
 use shared::wire::operation::{Operation, Transfer};
-use shared::wire::plan::{Change, Objective, Plan, Proposal};
+use shared::wire::plan::{Objective, Plan, Proposal};
+use shared::wire::replication::PlanQuery;
 
 use crate::app::{App, acquaintances};
 use crate::exit::Exit;
@@ -84,8 +85,8 @@ impl Members {
     }
 
     /// What a plan of these changes on top of what is staged would do.
-    pub async fn plan(&self, changes: Vec<Change>) -> Result<Plan, Problem> {
-        let planned = self.observer.plan_of_any(&self.order, changes).await;
+    pub async fn plan(&self, changes: PlanQuery) -> Result<Plan, Problem> {
+        let planned = self.observer.preview_of_any(&self.order, changes).await;
         planned.map_err(|error| what_to_try_apart(error.into()))
     }
 
@@ -143,6 +144,12 @@ impl Members {
             _ => "`dynamo-ctl cluster show`",
         };
         asked.map_err(|error| change_failed(error, shows))
+    }
+
+    /// Stages changes, all or none.
+    pub async fn stage(&self, app: &mut App, changes: PlanQuery) -> Result<Done, Stop> {
+        let asked = self.administrator(app).await?.stage(&self.order, changes).await;
+        asked.map_err(|error| change_failed(error, "`dynamo-ctl plan show`"))
     }
 
     async fn administrator(&self, app: &mut App) -> Result<Administrator, Stop> {

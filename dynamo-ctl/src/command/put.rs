@@ -144,7 +144,7 @@ pub(super) async fn write_if(
         client.apply(bucket, key, vec![precondition], vec![operation], &condition::options(app)).await?;
     condition::check(key, &updated)?;
     let version = Some(updated.version.to_string());
-    let written = condition::written(&client.map(), bucket, updated);
+    let written = condition::written(&client.map(), bucket, key, updated);
     Done { version, ..Done::new(verb, bucket, key, &written) }.tell_and_keep(
         &mut app.output,
         true,

@@ -10,10 +10,13 @@ use shared::wire::Plane;
 use shared::wire::cluster::{ClusterView, NodeView, Status};
 use shared::wire::conflict::ConflictsAsked;
 use shared::wire::look::{Liveness, Look, Seen};
+use shared::wire::replication::ReplicationReport;
 use tokio::task::JoinSet;
 
 use crate::completion::cache::Names;
 use crate::completion::{Kind, Subject};
+use crate::form::change::{self, in_words};
+use crate::form::operation::OperationForm;
 use crate::lookup;
 use crate::text::{is_fit_for_a_terminal, variant_name};
 
@@ -43,9 +46,21 @@ pub(super) fn ask(profile: &Profile, subject: Subject, within: Duration) -> Opti
 }
 
 async fn cluster(observer: &Observer) -> Option<Names> {
-    let (view, map) = tokio::join!(first(observer, Look::Cluster), first(observer, Look::Map));
+    let (view, map, report) =
+        tokio::join!(first(observer, Look::Cluster), first(observer, Look::Map), replication(observer));
     let (Some(Seen::Cluster(view)), Some(Seen::Map(map))) = (view, map) else { return None };
-    Some(names(&view, &map))
+    let report = report.unwrap_or_else(|| ReplicationReport::unchanged(view.quorum, view.partitions));
+    Some(names(&view, &map, &report))
+}
+
+/// From the first node that responds. `None` if that one is older than release 0.3.
+async fn replication(observer: &Observer) -> Option<ReplicationReport> {
+    let mut asked = JoinSet::new();
+    for address in observer.addresses().to_vec() {
+        let observer = observer.clone();
+        asked.spawn(async move { observer.replication_of_any(&[address]).await });
+    }
+    asked.join_next().await?.ok()?.ok()
 }
 
 /// What the first node answers that answers.
@@ -63,7 +78,7 @@ async fn first(observer: &Observer, look: Look) -> Option<Seen> {
     None
 }
 
-fn names(view: &ClusterView, map: &ClusterMap) -> Names {
+fn names(view: &ClusterView, map: &ClusterMap, report: &ReplicationReport) -> Names {
     // A member is meant by its name, also where another node waits under it.
     let typed = |node: &NodeView| match node.status {
         Status::Waiting => lookup::to_type(&view.nodes, node),
@@ -75,10 +90,11 @@ fn names(view: &ClusterView, map: &ClusterMap) -> Names {
     };
     let zones: BTreeSet<String> = view.nodes.iter().map(|node| node.zone.to_string()).collect();
     let operations = view.operations.iter().map(|operation| {
-        let changes: Vec<String> = operation.changes.iter().map(ToString::to_string).collect();
-        (operation.id.to_string(), changes.join(", "))
+        let form = OperationForm::new(operation, view).with_replication(report);
+        (form.operation, in_words(&form.changes))
     });
-    let staged = view.staged.iter().map(|staged| (staged.number.to_string(), staged.change.to_string()));
+    let staged =
+        change::staged(view, report).into_iter().map(|staged| (staged.number.to_string(), staged.in_words()));
     let buckets = map.buckets.values().map(|bucket| (bucket.name.to_string(), String::new()));
     let is_waiting = |node: &NodeView| node.status == Status::Waiting;
     let is_member = |node: &NodeView| !matches!(node.status, Status::Waiting | Status::Left);

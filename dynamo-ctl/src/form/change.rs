@@ -1,8 +1,10 @@
 //! A change of the ring. Every kind has the same fields, so that many of them make one table.
 
 use serde::{Deserialize, Serialize};
-use shared::id::Name;
-use shared::wire::plan::{Change, Staged};
+use shared::id::{Name, OperationId};
+use shared::wire::cluster::ClusterView;
+use shared::wire::plan::{Author, Change};
+use shared::wire::replication::{PlanQuery, ReplicationReport};
 
 use crate::output::{Column, Item, cell, or_dash};
 use crate::units::moment;
@@ -23,6 +25,8 @@ pub enum Kind {
     Weight,
     /// A member's failure zone.
     Zone,
+    /// The replication factor.
+    Replicas,
 }
 
 /// A change. Fields that its kind does not have are null.
@@ -31,8 +35,9 @@ pub enum Kind {
 pub struct ChangeForm {
     /// Which kind.
     pub change: Kind,
-    /// The member or waiting node that it is about.
-    pub node: Name,
+    /// The member or waiting node that it is about; null for the replication factor.
+    #[serde(default)]
+    pub node: Option<Name>,
     /// Of joins and weights.
     #[serde(default)]
     pub weight: Option<u32>,
@@ -45,18 +50,35 @@ pub struct ChangeForm {
     /// Of replacements: the waiting node.
     #[serde(default)]
     pub by: Option<Name>,
+    /// The new replication factor. Omitted for other kinds, because older tools reject unknown fields.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replicas: Option<u8>,
+}
+
+impl ChangeForm {
+    /// A change of the replication factor.
+    pub fn replicas(n: u8) -> Self {
+        Self { replicas: Some(n), ..Self::empty(Kind::Replicas) }
+    }
+
+    /// Changes of members, then that of the replication factor.
+    pub fn all(changes: &[Change], replicas: Option<u8>) -> Vec<Self> {
+        changes.iter().map(Self::from).chain(replicas.map(Self::replicas)).collect()
+    }
+
+    /// The change of the replication factor in an operation, if it has one.
+    pub fn of_operation(operation: OperationId, report: &ReplicationReport) -> Option<Self> {
+        report.operations.get(&operation).map(|change| Self::replicas(change.to))
+    }
+
+    fn empty(change: Kind) -> Self {
+        Self { change, node: None, weight: None, zone: None, is_new_zone: None, by: None, replicas: None }
+    }
 }
 
 impl From<&Change> for ChangeForm {
     fn from(change: &Change) -> Self {
-        let plain = |change: Kind, node: &Name| Self {
-            change,
-            node: node.clone(),
-            weight: None,
-            zone: None,
-            is_new_zone: None,
-            by: None,
-        };
+        let plain = |change: Kind, node: &Name| Self { node: Some(node.clone()), ..Self::empty(change) };
         match change {
             Change::Join { node, weight, zone } => {
                 Self { weight: Some(*weight), zone: zone.clone(), ..plain(Kind::Join, node) }
@@ -72,11 +94,34 @@ impl From<&Change> for ChangeForm {
     }
 }
 
+/// The changes as nodes take them, or what is wrong with them.
+pub fn parse(forms: &[ChangeForm]) -> Result<PlanQuery, String> {
+    let mut all = PlanQuery::default();
+    for form in forms {
+        if form.change != Kind::Replicas {
+            all.changes.push(Change::try_from(form.clone())?);
+            continue;
+        }
+        let replicas = form.replicas.ok_or("the change of the replication factor is missing `replicas`")?;
+        if *form != ChangeForm::replicas(replicas) {
+            return Err("a change of the replication factor takes only `replicas`".to_owned());
+        }
+        if all.replicas.replace(replicas).is_some() {
+            return Err("the replication factor is changed more than once".to_owned());
+        }
+    }
+    Ok(all)
+}
+
 impl TryFrom<ChangeForm> for Change {
     type Error = String;
 
     fn try_from(form: ChangeForm) -> Result<Self, String> {
-        let ChangeForm { change, node, weight, zone, is_new_zone, by } = form;
+        let ChangeForm { change, node, weight, zone, is_new_zone, by, replicas } = form;
+        let node = node.ok_or("a change of a member is missing `node`")?;
+        if replicas.is_some() {
+            return Err(format!("the change for {node} cannot have `replicas`"));
+        }
         let missing = |field: &str| format!("the change for {node} is missing `{field}`");
         Ok(match change {
             Kind::Join => Self::Join { weight: weight.unwrap_or(1), zone, node },
@@ -89,15 +134,43 @@ impl TryFrom<ChangeForm> for Change {
                 is_new: is_new_zone.unwrap_or(false),
                 node,
             },
+            Kind::Replicas => return Err("the replication factor is not a change of a member".to_owned()),
         })
     }
 }
 
 /// The changes in one line.
 pub fn in_words(changes: &[ChangeForm]) -> String {
-    let words =
-        changes.iter().map(|form| Change::try_from(form.clone()).map_or_else(|e| e, |c| c.to_string()));
+    let words = changes.iter().map(|form| match parse(std::slice::from_ref(form)) {
+        Ok(PlanQuery { replicas: Some(n), .. }) => format!("replication factor {n}"),
+        Ok(parsed) => parsed.changes.iter().map(Change::to_string).collect(),
+        Err(reason) => reason,
+    });
     words.collect::<Vec<_>>().join(", ")
+}
+
+/// Every staged change, including that of the replication factor, by number.
+pub fn staged(view: &ClusterView, report: &ReplicationReport) -> Vec<StagedForm> {
+    let form = |number, change, author: &Author, staged_ms| StagedForm {
+        number,
+        change,
+        author: Some(author.name.clone()),
+        author_serial: Some(author.serial.clone()),
+        staged: Some(moment(staged_ms)),
+    };
+    let members =
+        view.staged.iter().map(|one| form(one.number, (&one.change).into(), &one.author, one.staged_ms));
+    let replicas = report.staged.iter();
+    let replicas =
+        replicas.map(|one| form(one.number, ChangeForm::replicas(one.replicas), &one.author, one.staged_ms));
+    let mut all: Vec<StagedForm> = members.chain(replicas).collect();
+    all.sort_by_key(|form| form.number);
+    all
+}
+
+/// The same, each in words.
+pub fn staged_in_words(view: &ClusterView, report: &ReplicationReport) -> Vec<String> {
+    staged(view, report).iter().map(StagedForm::in_words).collect()
 }
 
 /// A change that waits to be committed.
@@ -116,15 +189,10 @@ pub struct StagedForm {
     pub staged: Option<String>,
 }
 
-impl From<&Staged> for StagedForm {
-    fn from(staged: &Staged) -> Self {
-        Self {
-            number: staged.number,
-            change: (&staged.change).into(),
-            author: Some(staged.author.name.clone()),
-            author_serial: Some(staged.author.serial.clone()),
-            staged: Some(moment(staged.staged_ms)),
-        }
+impl StagedForm {
+    /// The change, for people.
+    pub fn in_words(&self) -> String {
+        in_words(std::slice::from_ref(&self.change))
     }
 }
 
@@ -132,7 +200,7 @@ impl Item for StagedForm {
     const KIND: &str = "staged";
     const COLUMNS: &[Column<Self>] = &[
         Column::new("NUMBER", |row| cell(row.number)),
-        Column::new("CHANGE", |row| cell(in_words(std::slice::from_ref(&row.change)))),
+        Column::new("CHANGE", |row| cell(row.in_words())),
         Column::wide("BY", |row| or_dash(row.author.as_ref())),
         Column::wide("STAGED", |row| or_dash(row.staged.as_ref())),
         Column::wide("CERTIFICATE", |row| or_dash(row.author_serial.as_ref())),
@@ -160,6 +228,26 @@ mod tests {
             let read: ChangeForm = serde_json::from_str(&json).unwrap();
             assert_eq!(Change::try_from(read), Ok(change), "{json}");
         }
+    }
+
+    #[test]
+    fn the_replication_factor_is_one_change_without_a_node() {
+        let read = |json: &str| parse(&serde_json::from_str::<Vec<ChangeForm>>(json).unwrap());
+        let five = r#"{"change": "replicas", "replicas": 5}"#;
+        let leave = Change::Leave { node: "b".parse().unwrap() };
+        let both = read(&format!(r#"[{five}, {{"change": "leave", "node": "b"}}]"#));
+        assert_eq!(both, Ok(PlanQuery::new(vec![leave.clone()], Some(5))));
+        for (json, reason) in [
+            (&*format!("[{five}, {five}]"), "more than once"),
+            (r#"[{"change": "replicas"}]"#, "missing `replicas`"),
+            (r#"[{"change": "replicas", "replicas": 5, "node": "b"}]"#, "takes only `replicas`"),
+            (r#"[{"change": "leave", "replicas": 5, "node": "b"}]"#, "cannot have `replicas`"),
+            (r#"[{"change": "leave"}]"#, "missing `node`"),
+        ] {
+            assert!(read(json).unwrap_err().contains(reason), "{json}");
+        }
+        let written = serde_json::to_string(&ChangeForm::from(&leave)).unwrap();
+        assert!(!written.contains("replicas"), "older tools must still read it: {written}");
     }
 
     #[test]

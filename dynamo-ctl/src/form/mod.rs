@@ -13,6 +13,7 @@ pub mod operation;
 pub mod plan;
 pub mod quarantine;
 pub mod repair;
+pub mod replication;
 #[cfg(test)]
 pub(crate) mod sample;
 pub mod sibling;

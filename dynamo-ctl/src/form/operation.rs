@@ -1,8 +1,10 @@
 //! The output schema of a long-running operation.
 
 use serde::Serialize;
+use shared::id::OperationId;
 use shared::wire::cluster::ClusterView;
 use shared::wire::operation::{Operation, OperationState};
+use shared::wire::replication::ReplicationReport;
 
 use crate::form::change::{ChangeForm, in_words};
 use crate::members::name_of;
@@ -30,6 +32,8 @@ pub struct OperationForm {
     pub dropping: Vec<String>,
     pub stalled: Option<String>,
     #[serde(skip)]
+    id: OperationId,
+    #[serde(skip)]
     took_ms: Option<u64>,
 }
 
@@ -52,8 +56,16 @@ impl OperationForm {
             settled: operation.settled,
             dropping: operation.dropping.iter().map(|node| name_of(view, *node)).collect(),
             stalled: operation.stalled.clone(),
+            id: operation.id,
             took_ms: operation.ended_ms.map(|ended_ms| ended_ms.saturating_sub(operation.started_ms)),
         }
+    }
+
+    /// Adds the operation's change of the replication factor, if it has one.
+    #[must_use]
+    pub fn with_replication(mut self, report: &ReplicationReport) -> Self {
+        self.changes.extend(ChangeForm::of_operation(self.id, report));
+        self
     }
 
     /// For people, line by line.

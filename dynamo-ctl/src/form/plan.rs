@@ -8,6 +8,7 @@ use shared::wire::cluster::ClusterView;
 use shared::wire::plan::{Blocker, Plan, Share};
 
 use crate::form::change::ChangeForm;
+use crate::form::replication::QuorumForm;
 use crate::output::{Column, Document, Item, cell, or_dash};
 use crate::problem::SCHEMA;
 use crate::units::{bytes_for_people, percent};
@@ -30,9 +31,13 @@ pub struct PlanForm {
     /// Q; zero: not known.
     #[serde(default)]
     pub partitions: u32,
-    /// N; zero: not known.
+    /// N before the plan; zero: not known.
     #[serde(default)]
     pub n: u8,
+    /// N, R and W after a change of the replication factor. Omitted without one, because older tools reject
+    /// unknown fields.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub quorum_after: Option<QuorumForm>,
     /// How many replicas get a new place.
     #[serde(default)]
     pub replicas_moved: u32,
@@ -163,9 +168,16 @@ impl PlanForm {
 }
 
 impl PlanFile {
-    /// The plan of a live cluster.
-    pub fn of_cluster(plan: &Plan, view: &ClusterView) -> Self {
+    /// The plan of a live cluster, computed with this new replication factor.
+    pub fn of_cluster(plan: &Plan, view: &ClusterView, replicas: Option<u8>) -> Self {
         let mut file = Self::new(plan, view.partitions, view.quorum.n());
+        if let Some(n) = replicas {
+            file.plan.changes.push(ChangeForm::replicas(n));
+            file.plan.quorum_after = view.quorum.resized(n).ok().map(QuorumForm::from);
+            // Nodes repeat the change as a warning, for older tools.
+            let repeated = format!("the replication factor changes from {} to {n},", view.quorum.n());
+            file.plan.warnings.retain(|warning| !warning.starts_with(&repeated));
+        }
         file.plan.unlimited_time_ms = file.plan.time_ms.take_if(|_| view.limits.bytes_per_second == 0);
         file
     }
@@ -205,6 +217,7 @@ fn form(plan: &Plan, partitions: u32, n: u8) -> PlanForm {
         changes: plan.changes.iter().map(ChangeForm::from).collect(),
         partitions,
         n,
+        quorum_after: None,
         replicas_moved: plan.replicas_moved,
         replicas_moved_least: plan.replicas_moved_least,
         bytes: plan.pairs.iter().map(|pair| pair.bytes).fold(0, u64::saturating_add),

@@ -15,6 +15,7 @@ use shared::wire::look::{Liveness, Whoami};
 use shared::wire::operation::{Operation, OperationState, Transfer, TransferStage};
 use shared::wire::plan::{Author, Blocker, Change, Move, Pair, Plan, Share, Staged};
 use shared::wire::repair::{HeldUp, Reaping, RepairStatus, Round, Scope, Task, TaskKind};
+use shared::wire::replication::ReplicationReport;
 
 /// 2026-11-22T12:00:00Z.
 pub(crate) const NOON_MS: u64 = 1_795_348_800_000;
@@ -288,4 +289,9 @@ pub(crate) fn plan() -> Plan {
         }],
         warnings: vec!["two nodes of four are in zone z1".into()],
     }
+}
+
+/// The replication factor of [`view`], which has never changed.
+pub(crate) fn replication() -> ReplicationReport {
+    ReplicationReport::unchanged(Quorum::DEFAULT, 8)
 }

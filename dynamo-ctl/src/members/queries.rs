@@ -7,8 +7,11 @@ use futures_util::future::join_all;
 use shared::wire::background::JobKind;
 use shared::wire::control::{Query, Report, Tuning};
 use shared::wire::look::Liveness;
+use shared::wire::operation::Operation;
+use shared::wire::replication::ReplicationReport;
 
 use super::{Members, strange};
+use crate::form::operation::OperationForm;
 use crate::problem::Problem;
 
 /// Progress is optional, so a dead node may delay a command only briefly.
@@ -25,6 +28,24 @@ impl Members {
             }
         }
         Err(problem)
+    }
+
+    /// The replication factor and its changes. It cannot change before protocol 3, so older nodes are not asked.
+    pub async fn replication(&self) -> Result<ReplicationReport, Problem> {
+        if !self.supports_replica_changes() {
+            return Ok(ReplicationReport::unchanged(self.view.quorum, self.view.partitions));
+        }
+        Ok(self.observer.replication_of_any(&self.order).await?)
+    }
+
+    /// Whether the cluster's protocol allows the replication factor to change.
+    pub fn supports_replica_changes(&self) -> bool {
+        self.view.protocol.number() >= 3
+    }
+
+    /// An operation with all its changes.
+    pub async fn operation_form(&self, operation: &Operation) -> Result<OperationForm, Problem> {
+        Ok(OperationForm::new(operation, &self.view).with_replication(&self.replication().await?))
     }
 
     /// The settings, from the first member that answers.

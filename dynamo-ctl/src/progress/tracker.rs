@@ -98,6 +98,13 @@ impl Tracker {
             let source = given_up.filter(|node| is_there(node)).or(before.iter().find(|node| is_there(node)));
             part.source = source.or(given_up).copied();
         }
+        // When the replication factor changes, owners that stay also catch up from the others.
+        for target in after.iter().filter(|node| before.len() != after.len() && before.contains(node)) {
+            let others = || gone.iter().chain(before).filter(|node| *node != target);
+            if let Some(source) = others().find(|node| is_there(node)).or(others().next()) {
+                self.parts.entry((id, *target)).or_default().source = Some(*source);
+            }
+        }
         let known = self.parts.range_mut((id, NodeId(u64::MIN))..=(id, NodeId(u64::MAX)));
         let mut taken_back = Vec::new();
         for (key, part) in known {
@@ -277,6 +284,22 @@ mod tests {
         let report = tracker.report(0, &operation(), &view(), None);
         assert_eq!(pairs(&report), [("node-3 -> node-4".to_owned(), 1, 2, 500)]);
         assert_eq!((report.permille, report.partitions_moved), (500, 1));
+    }
+
+    #[test]
+    fn a_smaller_replication_factor_counts_the_owners_that_stay() {
+        let (mut ring, mut view) = (ring(), view());
+        view.history.clear();
+        ring.partitions.truncate(1);
+        ring.partitions[0].owners = [1, 2, 3].map(NodeId).into();
+        ring.partitions[0].next = Some([1, 2].map(NodeId).into());
+        ring.partitions[0].phase = Phase::Joint;
+        let mut tracker = Tracker::default();
+        tracker.note_ring(&operation(), &view, &ring);
+        assert_eq!(
+            pairs(&tracker.report(0, &operation(), &view, None)),
+            [("node-3 -> node-1".to_owned(), 0, 1, 0), ("node-3 -> node-2".to_owned(), 0, 1, 0)]
+        );
     }
 
     #[test]

@@ -145,8 +145,3 @@ fn a_small_mtu_is_told_from_a_cut() {
     relay.heal();
     await_detail(&lab, r#".peers[0].link == "ok""#);
 }
-
-#[test]
-fn changing_the_replication_factor_names_the_migration() {
-    assert!(ctl(&Lab::new(), 2, "cluster set --replicas 5").stderr.contains("cluster init --replicas 5"));
-}

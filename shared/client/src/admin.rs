@@ -9,6 +9,7 @@ use shared::error::Failure;
 use shared::wire::Plane;
 use shared::wire::admin::{Admin, Done, Init};
 use shared::wire::control::{Command, Extension};
+use shared::wire::replication::PlanQuery;
 
 use crate::channel::{Channel, Wrong};
 use crate::error::{Attempt, ClientError, Trouble};
@@ -80,6 +81,16 @@ impl Administrator {
     /// The same for a [`Command`], which needs nodes of release 0.3 or later.
     pub async fn command(&self, addresses: &[SocketAddr], command: &Command) -> Result<Done, ClientError> {
         self.first_of(addresses, &Extension::new(command)).await
+    }
+
+    /// Stages changes of members and of the replication factor, all or none, and returns [`Done::Staged`]. A
+    /// replication factor needs protocol 3, and takes the last of the returned numbers.
+    pub async fn stage(&self, addresses: &[SocketAddr], changes: PlanQuery) -> Result<Done, ClientError> {
+        let PlanQuery { changes, replicas, .. } = changes;
+        match replicas {
+            Some(replicas) => self.command(addresses, &Command::StageReplicas { changes, replicas }).await,
+            None => self.ask_first_of(addresses, &Admin::Stage { changes }).await,
+        }
     }
 
     async fn first_of(&self, addresses: &[SocketAddr], change: &impl Serialize) -> Result<Done, ClientError> {

@@ -17,6 +17,7 @@ use shared::wire::look::{Liveness, Look, NodeStatus, Seen, Whoami};
 use shared::wire::operation::Transfer;
 use shared::wire::plan::{Change, Objective, Plan, Proposal};
 use shared::wire::repair::{QuarantinePage, RepairStatus};
+use shared::wire::replication::{PlanQuery, ReplicationReport};
 use shared::wire::telemetry::{Page, Since};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -232,6 +233,28 @@ impl Observer {
         self.first_of(addresses, &Look::Plan { changes }, plan).await
     }
 
+    /// The same, with an optional replication factor in place of the staged one. That needs protocol 3.
+    pub async fn preview_of_any(
+        &self,
+        addresses: &[SocketAddr],
+        query: PlanQuery,
+    ) -> Result<Plan, ClientError> {
+        if query.replicas.is_none() {
+            return self.plan_of_any(addresses, query.changes).await;
+        }
+        let read = |report| if let Report::Plan(plan) = report { Some(*plan) } else { None };
+        self.first_report(addresses, &Query::Plan(query), read).await
+    }
+
+    /// The replication factor and its changes, from the first node that responds. Needs release 0.3 or later.
+    pub async fn replication_of_any(
+        &self,
+        addresses: &[SocketAddr],
+    ) -> Result<ReplicationReport, ClientError> {
+        let read = |report| if let Report::Replication(report) = report { Some(report) } else { None };
+        self.first_report(addresses, &Query::Replication, read).await
+    }
+
     /// Rebalancing proposals that move at most `moves_max` replicas, from the first node that responds.
     pub async fn proposals_of_any(
         &self,
@@ -263,30 +286,33 @@ impl Observer {
         quarantine(answer).map_err(|wrong| wrong.into_error(false))
     }
 
-    /// The first answer that there is. The nodes are asked one after the other: the next where one failed, or was silent
-    /// for a while.
     async fn first_of<T: Send + 'static>(
         &self,
         addresses: &[SocketAddr],
         look: &Look,
         read: Read<T>,
     ) -> Result<T, ClientError> {
-        let (mut asked, mut left, mut in_vain) = (JoinSet::new(), addresses.iter().copied(), Vec::new());
-        loop {
-            if let Some(address) = left.next() {
-                let (observer, look) = (self.clone(), look.clone());
-                asked.spawn(async move { read(observer.look(address, look).await) });
-            } else if asked.is_empty() {
-                return Err(Wrong::all_into_error(in_vain));
+        first_answer(addresses, |address| {
+            let (observer, look) = (self.clone(), look.clone());
+            async move { read(observer.look(address, look).await) }
+        })
+        .await
+    }
+
+    async fn first_report<T: Send + 'static>(
+        &self,
+        addresses: &[SocketAddr],
+        query: &Query,
+        read: fn(Report) -> Option<T>,
+    ) -> Result<T, ClientError> {
+        first_answer(addresses, |address| {
+            let (channel, query) = (self.channel.clone(), query.clone());
+            async move {
+                let report = channel.ask(address, &Extension::new(&query), channel.timeout).await?;
+                read(report).ok_or_else(|| not_asked(address))
             }
-            match timeout(NEXT_AFTER, asked.join_next()).await {
-                Ok(Some(Ok(Ok(answer)))) => return Ok(answer),
-                Ok(Some(Ok(Err(wrong)))) if is_final(&wrong) => return Err(wrong.into_error(false)),
-                Ok(Some(Ok(Err(wrong)))) => in_vain.push(wrong),
-                Ok(Some(Err(error))) => tracing::debug!(%error, "request task failed"),
-                Ok(None) | Err(_) => {}
-            }
-        }
+        })
+        .await
     }
 
     async fn look(&self, address: SocketAddr, look: Look) -> (SocketAddr, Result<Seen, Wrong>) {
@@ -305,6 +331,29 @@ impl Observer {
                 .map(|&address| async move { (address, read(self.look(address, look.clone()).await)) }),
         )
         .await
+    }
+}
+
+/// Asks the nodes in turn, the next when one fails or is slow, and returns the first answer or final refusal.
+async fn first_answer<T, F>(addresses: &[SocketAddr], ask: impl Fn(SocketAddr) -> F) -> Result<T, ClientError>
+where
+    T: Send + 'static,
+    F: Future<Output = Result<T, Wrong>> + Send + 'static,
+{
+    let (mut asked, mut left, mut in_vain) = (JoinSet::new(), addresses.iter().copied(), Vec::new());
+    loop {
+        if let Some(address) = left.next() {
+            asked.spawn(ask(address));
+        } else if asked.is_empty() {
+            return Err(Wrong::all_into_error(in_vain));
+        }
+        match timeout(NEXT_AFTER, asked.join_next()).await {
+            Ok(Some(Ok(Ok(answer)))) => return Ok(answer),
+            Ok(Some(Ok(Err(wrong)))) if is_final(&wrong) => return Err(wrong.into_error(false)),
+            Ok(Some(Ok(Err(wrong)))) => in_vain.push(wrong),
+            Ok(Some(Err(error))) => tracing::debug!(%error, "request task failed"),
+            Ok(None) | Err(_) => {}
+        }
     }
 }
 

@@ -18,15 +18,15 @@ use crate::units::size;
 
 /// Bootstrap a cluster from waiting nodes.
 ///
-/// Every node must be reachable and have an empty store. The replication factor (N) and partition count (Q)
-/// are permanent: to change them, `export` the data and `import` it into a new cluster. Specify a node by
-/// address, or by name if its address is in the profile.
+/// Every node must be reachable and have an empty store. The partition count (Q) is permanent: to change it,
+/// `export` the data and `import` it into a new cluster. Specify a node by address, or by name if its address
+/// is in the profile.
 #[derive(Debug, Args)]
 pub(super) struct ClusterInit {
     /// The name of the cluster.
     #[arg(long, value_name = "NAME")]
     name: Name,
-    /// Replication factor; cannot be changed later.
+    /// Replication factor; `cluster set --replicas` changes it later.
     #[arg(long, value_name = "N", default_value_t = 3)]
     replicas: u8,
     /// Read quorum [default: a majority of N].

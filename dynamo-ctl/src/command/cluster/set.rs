@@ -3,10 +3,13 @@
 use shared::key::VALUE_BYTES_MAX;
 use shared::level::Durability;
 use shared::map::{ClusterSettings, SIBLINGS_MAX_MOST};
+use shared::quorum::Quorum;
 use shared::wire::admin::{Admin, Done};
 use shared::wire::control::Command;
+use shared::wire::replication::PlanQuery;
 
 use super::tuning::TuningArgs;
+use crate::command::plan::staging::stage_all;
 use crate::form::cluster::SettingsForm;
 use crate::members::{strange, until_known};
 use crate::prelude::*;
@@ -19,8 +22,13 @@ use crate::units::size;
 /// nothing and exits 5.
 ///
 /// R+W<=N is allowed with a warning. A new R or W is not retroactive: a write acknowledged at a smaller W may
-/// stay under-replicated until anti-entropy repair. N and Q cannot be changed. Use `transfer limit` to
-/// throttle ring changes.
+/// stay under-replicated until anti-entropy repair. Q cannot be changed. Use `transfer limit` to throttle
+/// ring changes.
+///
+/// --replicas stages a new replication factor, as `node join` stages a node: no data moves until `plan
+/// commit`. If it needs more nodes, stage their joins first. R and W follow: a majority stays a majority, all
+/// replicas stay all, and quorums that overlapped still do. The change is refused if a bucket's own R or W
+/// would exceed N or stop overlapping. Change other settings in a separate call.
 ///
 /// Background work speeds up while requests meet --latency-objective, and slows down to --background-min
 /// while they do not. Changes take effect at once. `background_percent_min` in node.toml raises the minimum
@@ -33,9 +41,9 @@ pub(super) struct ClusterSet {
     /// Write quorum, from 1 to N.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..), allow_negative_numbers = true)]
     w: Option<u8>,
-    /// Accepted only to explain why it cannot be changed.
-    #[arg(long, aliases = ["n", "replication-factor"], hide = true)]
-    replicas: Option<u32>,
+    /// Stage a new replication factor, for `plan commit`.
+    #[arg(long, value_name = "N", aliases = ["n", "replication-factor"], value_parser = clap::value_parser!(u8).range(1..=i64::from(Quorum::N_MAX)), allow_negative_numbers = true)]
+    replicas: Option<u8>,
     /// Use strict quorums: count only a key's owners, never fallback nodes.
     #[arg(long, conflicts_with = "sloppy")]
     strict: bool,
@@ -56,7 +64,7 @@ pub(super) struct ClusterSet {
     /// Apply only if the metadata version, shown by `cluster show`, still matches.
     #[arg(long, value_name = "VERSION")]
     if_version: Option<u64>,
-    /// Only show the settings before and after.
+    /// Only show the settings before and after, or with --replicas the resulting plan.
     #[arg(short = 'n', long)]
     dry_run: bool,
 }
@@ -68,13 +76,16 @@ impl Verb for ClusterSet {
         "dynamo-ctl cluster set --durability buffered --dry-run",
         "dynamo-ctl cluster set --latency-objective 50ms --background-min 40%",
         "dynamo-ctl cluster set --siblings-max 16 --if-version 42",
+        "dynamo-ctl cluster set --replicas 2 --dry-run",
     ];
+
+    fn shape(&self) -> Option<&'static str> {
+        self.replicas.map(|_| "cluster set --replicas")
+    }
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         if let Some(replicas) = self.replicas {
-            return Err(Problem::usage("the replication factor is fixed when a cluster is created; nothing was changed")
-.try_this(format!("create a cluster with `dynamo-ctl cluster init --replicas {replicas}`, and move the data with \
-                     `backup create` and `restore`")).into());
+            return self.stage_replicas(app, replicas).await;
         }
         let members = Members::find(app).await?;
         let map = members.map().await?;
@@ -120,12 +131,39 @@ impl Verb for ClusterSet {
 }
 
 impl ClusterSet {
+    async fn stage_replicas(&self, app: &mut App, replicas: u8) -> Result<Exit, Stop> {
+        if self.sets_more_than_quorums() || self.if_version.is_some() {
+            let error =
+                "--replicas cannot be combined with other settings or --if-version; nothing was changed";
+            return Err(Problem::usage(error)
+                .because("it is staged for `plan commit`, while other settings apply at once")
+                .try_this(format!("run `dynamo-ctl cluster set --replicas {replicas}` by itself"))
+                .into());
+        }
+        let members = Members::find(app).await?;
+        let before = members.view.quorum;
+        let after = before.resized(replicas).map_err(|error| Problem::usage(error.to_string()))?;
+        let (r, w) = (self.r.unwrap_or(after.r()), self.w.unwrap_or(after.w()));
+        if (r, w) != (after.r(), after.w()) {
+            let error = "--r and --w cannot be chosen together with --replicas; nothing was changed";
+            return Err(Problem::new(Exit::Usage, "bad-setting", error)
+                .because(format!("the change takes {before} to {after}"))
+                .try_this("omit --r and --w, and set them when the operation has completed")
+                .into());
+        }
+        stage_all(app, &members, PlanQuery::new(Vec::new(), Some(replicas)), self.dry_run).await
+    }
+
     fn says_nothing(&self) -> bool {
-        let Self { r, w, strict, sloppy, durability, value_max, siblings_max, .. } = self;
-        self.tuning.is_empty()
-            && !strict
-            && !sloppy
-            && (r, w, durability, value_max, siblings_max) == (&None, &None, &None, &None, &None)
+        self.r.is_none() && self.w.is_none() && !self.sets_more_than_quorums()
+    }
+
+    fn sets_more_than_quorums(&self) -> bool {
+        let Self { strict, sloppy, durability, value_max, siblings_max, .. } = self;
+        !self.tuning.is_empty()
+            || *strict
+            || *sloppy
+            || (durability, value_max, siblings_max) != (&None, &None, &None)
     }
 
     fn applied_to(&self, before: ClusterSettings) -> ClusterSettings {
@@ -225,6 +263,35 @@ mod tests {
         let refused = stage.run("cluster set --w 3 --latency-objective 50ms").await;
         assert!(refused.code == 9 && refused.err.contains("upgrade finish"), "{refused:?}");
         assert!(stage.with(|fake| fake.told.is_empty()));
+    }
+
+    #[tokio::test]
+    async fn a_replication_factor_is_staged_alone_and_only_after_the_upgrade() {
+        let stage = FakeCluster::new();
+        for (line, reason) in [
+            ("cluster set --replicas 2 --strict", "cannot be combined"),
+            ("cluster set --replicas 2 --if-version 1", "cannot be combined"),
+            ("cluster set --replicas 5 --w 2", "N=3 R=2 W=2 to N=5 R=3 W=3"),
+        ] {
+            let refused = stage.run(line).await;
+            assert!(refused.code == 2 && refused.err.contains(reason), "{refused:?}");
+        }
+        let dry = stage.run("cluster set --replicas 5 --dry-run").await;
+        assert!(dry.code == 0 && dry.out.contains("resulting quorums: N=5 R=3 W=3"), "{dry:?}");
+        assert_eq!(stage.run("plan show").await.code, 4, "nothing was staged");
+
+        let staged = stage.run("cluster set --replicas 5 --r 3 --w 3").await;
+        assert!(staged.code == 0 && staged.out.contains("replication factor 5"), "{staged:?}");
+        assert_eq!(stage.run("plan show -o json").await.json()["quorum_after"]["w"], 3);
+        assert_eq!(stage.run("node list -o json").await.json()["staged"], 1);
+        assert!(stage.run("plan clear").await.out.contains("replication factor 5"));
+        assert_eq!(stage.run("plan show").await.code, 4);
+
+        stage.with(|fake| fake.view.protocol = shared::wire::Protocol::numbered(2));
+        for line in ["cluster set --replicas 5", "cluster set --replicas 5 --dry-run"] {
+            let refused = stage.run(line).await;
+            assert!(refused.code == 9 && refused.err.contains("upgrade finish"), "{refused:?}");
+        }
     }
 
     #[tokio::test]

@@ -7,6 +7,7 @@ use shared::wire::cluster::ClusterView;
 
 use crate::command::cert::revoke::RevokedForm;
 use crate::command::transfer::limits::line as limits_in_words;
+use crate::form::replication::ReplicationForm;
 use crate::prelude::*;
 
 /// Show the cluster's members, buckets and settings.
@@ -24,7 +25,8 @@ impl Verb for ClusterShow {
         let members = Members::find(app).await?;
         let map = members.map().await?;
         let background = members.tuning_if_supported().await.map(|tuning| tuning.background);
-        app.output.document(&document(&map, &members.view, background))?;
+        let replication = ReplicationForm::new(&members.replication().await?, &members.view);
+        app.output.document(&document(&map, &members.view, replication, background))?;
         Ok(Exit::Ok)
     }
 }
@@ -39,6 +41,7 @@ struct Declared {
     n: u8,
     r: u8,
     w: u8,
+    replication: ReplicationForm,
     strict: bool,
     durability: Durability,
     value_bytes_max: u64,
@@ -90,6 +93,7 @@ struct MemberRow {
 fn document(
     map: &ClusterMap,
     view: &ClusterView,
+    replication: ReplicationForm,
     background: Option<BackgroundSettings>,
 ) -> Document<Declared, MemberRow> {
     let buckets: Vec<DeclaredBucket> = map
@@ -122,8 +126,9 @@ fn document(
             bytes_for_people(map.value_bytes_max),
             map.siblings_max
         ),
-        format!("transfers: {}", limits_in_words(view.limits)),
     ];
+    lines.extend(replication.lines());
+    lines.push(format!("transfers: {}", limits_in_words(view.limits)));
     lines.extend(background.map(|settings| {
         format!(
             "background work: {}% to {}% of the time, latency objective {}ms (p99)",
@@ -155,6 +160,7 @@ fn document(
         n: map.quorum.n(),
         r: map.quorum.r(),
         w: map.quorum.w(),
+        replication,
         strict: map.strict,
         durability: map.durability,
         value_bytes_max: map.value_bytes_max,

@@ -1,8 +1,10 @@
 //! `node list`: lists members, former members and waiting nodes.
 
 use shared::wire::cluster::{ClusterView, NodeView, Status};
+use shared::wire::replication::ReplicationReport;
 
 use crate::form::node::NodeForm;
+use crate::form::replication::ReplicationForm;
 use crate::lookup;
 use crate::prelude::*;
 
@@ -29,7 +31,7 @@ impl Verb for NodeList {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
-        let document = document(&members.view, self.all);
+        let document = document(&members.view, &members.replication().await?, self.all);
         app.output.document(&document)?;
         notes(&members.view).iter().for_each(|note| app.output.note(note));
         Ok(Exit::Ok)
@@ -66,26 +68,28 @@ struct NodesHead {
     staged: usize,
 }
 
-fn document(view: &ClusterView, all: bool) -> Document<NodesHead, NodeForm> {
+fn document(view: &ClusterView, report: &ReplicationReport, all: bool) -> Document<NodesHead, NodeForm> {
     let shown = view.nodes.iter().filter(|node| all || node.status != Status::Left);
     let items: Vec<NodeForm> = shown.map(|node| NodeForm::new(node, view)).collect();
-    let lines = vec![format!(
+    let staged = view.staged.len() + usize::from(report.staged.is_some());
+    let mut lines = vec![format!(
         "cluster {}  {}  Q={}  ring version {}  {}",
         view.name,
         view.quorum,
         view.partitions,
         view.ring_version,
-        match view.staged.len() {
+        match staged {
             0 => "nothing staged".to_owned(),
             staged => format!("{} staged", count(staged as u64, "change")),
         }
     )];
+    lines.extend(ReplicationForm::new(report, view).lines());
     let head = NodesHead {
         cluster: view.name.to_string(),
         id: view.cluster.to_string(),
         version: view.version,
         ring_version: view.ring_version,
-        staged: view.staged.len(),
+        staged,
     };
     Document { kind: "nodes", head, lines, items }
 }
@@ -100,7 +104,7 @@ mod tests {
     #[test]
     fn members_and_who_waits_are_one_line_each() {
         let (mut output, out, _) = captured(Some(Format::Wide), false);
-        output.document(&document(&sample::view(), false)).unwrap();
+        output.document(&document(&sample::view(), &sample::replication(), false)).unwrap();
         insta::assert_snapshot!(out.text());
     }
 
@@ -108,7 +112,7 @@ mod tests {
     fn former_members_are_shown_where_they_are_asked_for() {
         let mut view = sample::view();
         view.nodes[2].status = Status::Left;
-        assert_eq!(document(&view, false).items.len(), 3);
-        assert_eq!(document(&view, true).items.len(), 4);
+        assert_eq!(document(&view, &sample::replication(), false).items.len(), 3);
+        assert_eq!(document(&view, &sample::replication(), true).items.len(), 4);
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use dynamo_client::near::near;
 use shared::wire::cluster::{ClusterView, NodeView, Status};
 use shared::wire::plan::Change;
+use shared::wire::replication::PlanQuery;
 
 use crate::command::plan::staging::{of_these, stage};
 use crate::consent::Confirm;
@@ -180,7 +181,7 @@ async fn consent_to_lose(
     change: &Change,
     confirm: &Confirm,
 ) -> Result<(), Problem> {
-    let plan = of_these(members, vec![change.clone()]).await?.plan;
+    let plan = of_these(members, PlanQuery::new(vec![change.clone()], None)).await?.plan;
     app.output.tell(&[
         format!(
             "{node} will be treated as permanently lost: data stored only there will be gone, and it can never rejoin under this name."

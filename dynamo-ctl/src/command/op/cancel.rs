@@ -3,7 +3,6 @@
 use shared::wire::admin::{Admin, Done};
 
 use crate::command::op::show::print;
-use crate::form::operation::OperationForm;
 use crate::members::strange;
 use crate::prelude::*;
 
@@ -12,6 +11,9 @@ use crate::prelude::*;
 /// Partitions not yet handed off stay with their current owners, and partial copies are deleted. Partitions
 /// already handed off move back, unless the receiving node is down. To undo a finished operation, stage the
 /// opposite change.
+///
+/// A cancelled change of the replication factor leaves N, R and W as they were. Partitions that cannot move
+/// back keep the new factor, as `cluster show` reports, until the next `plan commit`.
 #[derive(Debug, Args)]
 pub(super) struct OpCancel {
     /// The operation's id, or a prefix of it.
@@ -31,8 +33,7 @@ impl Verb for OpCancel {
         let members = Members::find(app).await?;
         let operation = members.operation(&self.id)?;
         let (id, stay) = (operation.id, operation.waiting + operation.joint);
-        let (back, form) =
-            (operation.handed_over + operation.settled, OperationForm::new(operation, &members.view));
+        let back = operation.handed_over + operation.settled;
         if operation.state.is_over() {
             return Err(Problem::new(
                 Exit::Conflict,
@@ -47,7 +48,7 @@ impl Verb for OpCancel {
         let unless = if back > 0 { ", unless a receiving node is down" } else { "" };
         let what = format!("{stay} will stay in place, {back} will move back{unless}");
         if self.dry_run {
-            print(&mut app.output, form)?;
+            print(&mut app.output, members.operation_form(operation).await?)?;
             app.output.note(&format!("would cancel: {what}"));
             return Ok(Exit::Ok);
         }

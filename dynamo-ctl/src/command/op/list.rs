@@ -18,9 +18,10 @@ impl Verb for OpList {
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        let view = Members::find(app).await?.view;
-        let items: Vec<OperationForm> =
-            view.operations.iter().map(|operation| OperationForm::new(operation, &view)).collect();
+        let members = Members::find(app).await?;
+        let (view, report) = (&members.view, members.replication().await?);
+        let form = |operation| OperationForm::new(operation, view).with_replication(&report);
+        let items: Vec<OperationForm> = view.operations.iter().map(form).collect();
         if items.is_empty() {
             app.output.note("no operations");
         }

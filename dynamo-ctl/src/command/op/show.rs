@@ -18,7 +18,7 @@ impl Verb for OpShow {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
-        let form = OperationForm::new(members.operation(&self.id)?, &members.view);
+        let form = members.operation_form(members.operation(&self.id)?).await?;
         print(&mut app.output, form)?;
         Ok(Exit::Ok)
     }

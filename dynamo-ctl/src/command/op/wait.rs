@@ -100,7 +100,7 @@ pub(crate) async fn wait(
             display.show_with(&report, activity.as_ref(), &mut app.output)?;
             if operation.state.is_over() {
                 display.clear();
-                return over(app, &operation, &watch.members);
+                return over(app, &operation, &watch.members).await;
             }
         }
         if !poller.again().await {
@@ -192,8 +192,10 @@ impl Watch {
     }
 }
 
-fn over(app: &mut App, operation: &Operation, members: &Members) -> Result<Exit, Stop> {
-    print(&mut app.output, OperationForm::new(operation, &members.view))?;
+async fn over(app: &mut App, operation: &Operation, members: &Members) -> Result<Exit, Stop> {
+    // The outcome is known, so a member that fails now must not change the exit status.
+    let form = members.operation_form(operation).await;
+    print(&mut app.output, form.unwrap_or_else(|_| OperationForm::new(operation, &members.view)))?;
     match operation.state {
         OperationState::Cancelled => Err(Problem::new(
             Exit::OperationFailed,

@@ -1,12 +1,11 @@
 //! `plan apply`: stages the changes in a plan file.
 
 use shared::id::PlanId;
-use shared::wire::cluster::ClusterView;
-use shared::wire::plan::Change;
+use shared::wire::replication::PlanQuery;
 
 use crate::command::plan::file;
-use crate::command::plan::staging::{of_these, stage};
-use crate::form::change::StagedForm;
+use crate::command::plan::staging::{of_these, stage_all, staged};
+use crate::form::change::{ChangeForm, StagedForm, in_words};
 use crate::prelude::*;
 
 /// Stage the changes in a plan file.
@@ -37,7 +36,7 @@ impl Verb for PlanApply {
         let (changes, id) = (file::changes(&plan)?, file::id(&plan)?);
         let members = Members::find(app).await?;
         file::check(&plan, &members.view)?;
-        if is_staged(&members.view, &changes)? {
+        if is_staged(&staged(&members.view, &members.replication().await?), &changes)? {
             app.output.note("these changes are already staged; see `dynamo-ctl plan show`");
             return Ok(Exit::Ok);
         }
@@ -45,21 +44,21 @@ impl Verb for PlanApply {
         if let Some(id) = id {
             is_the_same(id, now.plan.plan.as_deref())?;
         }
-        stage(app, &members, changes, self.dry_run).await
+        stage_all(app, &members, changes, self.dry_run).await
     }
 }
 
 /// Whether just these changes are staged. Others must not be: together they would be another plan.
-pub(super) fn is_staged(view: &ClusterView, changes: &[Change]) -> Result<bool, Problem> {
-    if view.staged.is_empty() {
+pub(super) fn is_staged(staged: &PlanQuery, changes: &PlanQuery) -> Result<bool, Problem> {
+    if *staged == PlanQuery::default() {
         return Ok(false);
     }
-    if view.staged.iter().map(|staged| &staged.change).eq(changes) {
+    if staged == changes {
         return Ok(true);
     }
-    let staged: Vec<String> = view.staged.iter().map(|staged| staged.change.to_string()).collect();
+    let staged = in_words(&ChangeForm::all(&staged.changes, staged.replicas));
     Err(Problem::new(Exit::Conflict, "others-staged", "other changes are staged")
-        .because(format!("they would alter this plan: {}", staged.join(", ")))
+        .because(format!("they would alter this plan: {staged}"))
         .try_this("commit them, or discard them with `dynamo-ctl plan clear`"))
 }
 
@@ -76,18 +75,20 @@ fn is_the_same(id: PlanId, now: Option<&str>) -> Result<(), Problem> {
 
 #[cfg(test)]
 mod tests {
+    use shared::wire::plan::Change;
+
     use super::*;
     use crate::form::sample;
 
     #[test]
     fn a_plan_is_not_mixed_with_what_others_staged() {
-        let mut view = sample::view();
-        let changes = sample::plan().changes;
-        assert_eq!(is_staged(&view, &changes), Ok(true));
-        let other = [Change::Leave { node: sample::name(1) }];
-        assert_eq!(is_staged(&view, &other).unwrap_err().exit.code(), 5);
-        view.staged.clear();
-        assert_eq!(is_staged(&view, &other), Ok(false));
+        let staged = staged(&sample::view(), &sample::replication());
+        assert_eq!(is_staged(&staged, &PlanQuery::new(sample::plan().changes, None)), Ok(true));
+        let leave = PlanQuery::new(vec![Change::Leave { node: sample::name(1) }], None);
+        for other in [leave, PlanQuery::new(sample::plan().changes, Some(4))] {
+            assert_eq!(is_staged(&staged, &other).unwrap_err().exit.code(), 5);
+            assert_eq!(is_staged(&PlanQuery::default(), &other), Ok(false));
+        }
     }
 
     #[test]

@@ -1,9 +1,8 @@
 //! `plan clear`: discards staged changes.
 
 use shared::wire::admin::{Admin, Done};
-use shared::wire::cluster::ClusterView;
 
-use crate::form::change::StagedForm;
+use crate::form::change::{StagedForm, staged};
 use crate::prelude::*;
 
 /// Discard staged changes.
@@ -27,7 +26,7 @@ impl Verb for PlanClear {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
-        let mut items = chosen(&members.view, &self.numbers)?;
+        let mut items = chosen(staged(&members.view, &members.replication().await?), &self.numbers)?;
         if items.is_empty() {
             app.output.note("nothing is staged");
             return Ok(Exit::Ok);
@@ -46,10 +45,8 @@ impl Verb for PlanClear {
 }
 
 /// What is staged under these numbers.
-fn chosen(view: &ClusterView, numbers: &[u64]) -> Result<Vec<StagedForm>, Problem> {
-    if let Some(number) =
-        numbers.iter().find(|number| view.staged.iter().all(|known| known.number != **number))
-    {
+fn chosen(mut staged: Vec<StagedForm>, numbers: &[u64]) -> Result<Vec<StagedForm>, Problem> {
+    if let Some(number) = numbers.iter().find(|number| staged.iter().all(|known| known.number != **number)) {
         let unknown = Problem::new(
             Exit::NotFound,
             "unknown-number",
@@ -57,8 +54,8 @@ fn chosen(view: &ClusterView, numbers: &[u64]) -> Result<Vec<StagedForm>, Proble
         );
         return Err(unknown.try_this("run `dynamo-ctl plan clear --dry-run` to list the staged changes"));
     }
-    let chosen = view.staged.iter().filter(|known| numbers.is_empty() || numbers.contains(&known.number));
-    Ok(chosen.map(StagedForm::from).collect())
+    staged.retain(|known| numbers.is_empty() || numbers.contains(&known.number));
+    Ok(staged)
 }
 
 #[cfg(test)]
@@ -68,9 +65,9 @@ mod tests {
 
     #[test]
     fn all_are_meant_where_no_number_is_given_and_none_where_one_is_unknown() {
-        let view = sample::view();
-        assert_eq!(chosen(&view, &[]).unwrap().len(), 1);
-        assert_eq!(chosen(&view, &[7]).unwrap()[0].number, 7);
-        assert_eq!(chosen(&view, &[7, 8]).unwrap_err().exit.code(), 4);
+        let chosen = |numbers| chosen(staged(&sample::view(), &sample::replication()), numbers);
+        assert_eq!(chosen(&[]).unwrap().len(), 1);
+        assert_eq!(chosen(&[7]).unwrap()[0].number, 7);
+        assert_eq!(chosen(&[7, 8]).unwrap_err().exit.code(), 4);
     }
 }

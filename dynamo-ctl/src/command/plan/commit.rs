@@ -4,9 +4,10 @@ use shared::id::{OperationId, PlanId};
 use shared::wire::admin::{Admin, Commit, Done};
 use shared::wire::cluster::ClusterView;
 use shared::wire::look::Liveness;
+use shared::wire::replication::ReplicationReport;
 
 use crate::command::op::wait::{WaitArgs, wait};
-use crate::command::plan::staging::{of_these, of_what_is_staged};
+use crate::command::plan::staging::{has_plan, of_these, of_what_is_staged, staged};
 use crate::command::plan::{file, report};
 use crate::consent::{Confirm, agreed};
 use crate::form::plan::{BlockerForm, PlanFile, PlanForm};
@@ -97,7 +98,7 @@ impl Verb for PlanCommit {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let mut members = Members::find(app).await?;
         if let (Some(read), None) = (self.plan, &self.file) {
-            is_still_staged(read, &members.view)?;
+            is_still_staged(read, &members.view, &members.replication().await?)?;
         }
         let plan = self.once_all_are_heard(&mut members).await?;
         let id = pinned(self.plan, &plan)?;
@@ -155,8 +156,14 @@ impl PlanCommit {
         let plan = file::read(path).await?.plan;
         file::check(&plan, &members.view)?;
         let changes = file::changes(&plan)?;
-        if super::apply::is_staged(&members.view, &changes)? {
+        if super::apply::is_staged(&staged(&members.view, &members.replication().await?), &changes)? {
             return of_what_is_staged(members).await;
+        }
+        if changes.replicas.is_some() {
+            let error = "staging a replication factor needs a majority of the members; nothing was changed";
+            return Err(Problem::new(Exit::Refused, "refused", error).try_this(
+                "commit the file's other changes first, then run `dynamo-ctl cluster set --replicas N`",
+            ));
         }
         of_these(members, changes).await
     }
@@ -179,6 +186,7 @@ impl PlanCommit {
         plan: &PlanForm,
     ) -> Result<(u64, OperationId), Stop> {
         let without_majority = self.without_majority.then(|| file::changes(plan)).transpose()?;
+        let without_majority = without_majority.map(|all| all.changes);
         let commit = Commit { plan: id, insist: self.insist, without_majority };
         app.if_interrupted = Some("the plan may have been committed; check `dynamo-ctl op list`".to_owned());
         let done = members.change(app, &Admin::Commit(commit)).await?;
@@ -202,8 +210,8 @@ fn is_only_unheard(plan: &PlanForm, view: &ClusterView) -> bool {
 }
 
 /// Whether anything is staged that could be the plan that was read.
-fn is_still_staged(read: PlanId, view: &ClusterView) -> Result<(), Problem> {
-    if !view.staged.is_empty() {
+fn is_still_staged(read: PlanId, view: &ClusterView, report: &ReplicationReport) -> Result<(), Problem> {
+    if has_plan(view, report) {
         return Ok(());
     }
     let stale = Problem::new(Exit::Conflict, "stale-plan", format!("plan {read} is no longer staged"));
@@ -247,6 +255,7 @@ mod tests {
     #[test]
     fn what_is_committed_already_is_stale() {
         let mut view = sample::view();
+        let is_still_staged = |id, view: &ClusterView| is_still_staged(id, view, &sample::replication());
         assert_eq!(is_still_staged(PlanId(0xfeed), &view), Ok(()));
         view.staged.clear();
         let stale = is_still_staged(PlanId(0xfeed), &view).unwrap_err();

@@ -4,9 +4,10 @@ use std::path::Path;
 
 use shared::id::PlanId;
 use shared::wire::cluster::ClusterView;
-use shared::wire::plan::Change;
+use shared::wire::replication::PlanQuery;
 
 use crate::exit::Exit;
+use crate::form::change;
 use crate::form::plan::{KIND, PlanFile, PlanForm};
 use crate::problem::{Problem, SCHEMA};
 use crate::stdio;
@@ -39,11 +40,10 @@ fn parse(text: &str) -> Result<PlanFile, String> {
 }
 
 /// The changes in it, as nodes take them.
-pub(super) fn changes(plan: &PlanForm) -> Result<Vec<Change>, Problem> {
-    let changes: Result<Vec<Change>, String> = plan.changes.iter().cloned().map(Change::try_from).collect();
+pub(super) fn changes(plan: &PlanForm) -> Result<PlanQuery, Problem> {
     let wrong = |reason: String| Problem::new(Exit::Usage, "not-a-plan", "invalid plan").because(reason);
-    match changes {
-        Ok(changes) if changes.is_empty() => Err(wrong("it contains no changes".to_owned())),
+    match change::parse(&plan.changes) {
+        Ok(_) if plan.changes.is_empty() => Err(wrong("it contains no changes".to_owned())),
         other => other.map_err(wrong),
     }
 }
@@ -71,18 +71,35 @@ pub(super) fn check(plan: &PlanForm, view: &ClusterView) -> Result<(), Problem> 
             ))
             .try_this("list its changes with `dynamo-ctl plan show --file FILE`, and stage them again"));
     }
-    stays("n", plan.n.into(), view.quorum.n().into())?;
-    stays("partitions", plan.partitions, view.partitions)
+    stays("n", plan.n.into(), view.quorum.n().into()).map_err(|problem| {
+        problem
+            .try_this(format!(r#"add {{"change": "replicas", "replicas": {}}} to `changes` instead"#, plan.n))
+    })?;
+    stays("partitions", plan.partitions, view.partitions)?;
+    check_quorum_after(plan, view)
 }
 
-/// A plan tells what the cluster was created with, or says nothing of it; it cannot make it another.
+/// R and W follow from the cluster's, which may have changed since the file was written.
+fn check_quorum_after(plan: &PlanForm, view: &ClusterView) -> Result<(), Problem> {
+    let Some(said) = plan.quorum_after else { return Ok(()) };
+    let n = changes(plan)?.replicas.unwrap_or(view.quorum.n());
+    match view.quorum.resized(n) {
+        Ok(now) if said != now.into() => Err(Problem::new(Exit::Conflict, "stale-plan", "the plan is stale")
+            .because(format!("its changes now lead to {now}, not {said}"))
+            .try_this(
+                "remove the `plan` and `quorum_after` fields from the file to stage its changes anyway",
+            )),
+        _ => Ok(()),
+    }
+}
+
+/// These fields describe the cluster before the plan, and are optional.
 fn stays(field: &str, said: u32, is: u32) -> Result<(), Problem> {
     if said == 0 || said == is {
         return Ok(());
     }
-    Err(Problem::new(Exit::Usage, "not-a-plan", format!("a plan cannot change `{field}`")).because(format!(
-        "the file has {said}, but the value was fixed at {is} when the cluster was created"
-    )))
+    Err(Problem::new(Exit::Usage, "not-a-plan", format!("a plan cannot change `{field}`"))
+        .because(format!("the file has {said}, but the cluster has {is}")))
 }
 
 #[cfg(test)]

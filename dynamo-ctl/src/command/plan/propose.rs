@@ -78,7 +78,7 @@ struct Candidate {
 
 impl Candidate {
     fn new(proposal: &Proposal, view: &ClusterView) -> Self {
-        let plan = PlanFile::of_cluster(&proposal.plan, view);
+        let plan = PlanFile::of_cluster(&proposal.plan, view, None);
         Self { title: proposal.title.clone(), why: proposal.why.clone(), plan }
     }
 
@@ -95,7 +95,8 @@ impl Candidate {
 
 /// The command that stages a change.
 fn command(form: &ChangeForm) -> String {
-    let ChangeForm { change, node, weight, zone, is_new_zone, by } = form;
+    let ChangeForm { change, node, weight, zone, is_new_zone, by, replicas } = form;
+    let node = node.as_ref().map_or("", Name::as_str);
     let weight = weight.unwrap_or(1);
     let zone = zone.as_ref().map(ToString::to_string);
     match change {
@@ -113,6 +114,7 @@ fn command(form: &ChangeForm) -> String {
             let new = if *is_new_zone == Some(true) { " --new" } else { "" };
             format!("node zone {node} {}{new}", zone.unwrap_or_default())
         }
+        Kind::Replicas => format!("cluster set --replicas {}", replicas.unwrap_or_default()),
     }
 }
 

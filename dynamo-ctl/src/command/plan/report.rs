@@ -21,6 +21,7 @@ pub(super) fn summary(plan: &PlanForm) -> Vec<String> {
     let id = plan.plan.as_deref().unwrap_or("without an id");
     let mut lines = vec![format!("plan {id}  from ring version {}", plan.base_ring_version)];
     lines.extend(plan.changes.iter().map(|change| format!("  {}", in_words(std::slice::from_ref(change)))));
+    lines.extend(plan.quorum_after.map(|after| format!("resulting quorums: {after} (N is {} now)", plan.n)));
     if plan.partitions > 0 {
         lines.extend(effects(plan));
     }
@@ -33,7 +34,8 @@ fn effects(plan: &PlanForm) -> [String; 5] {
         None => "no rate limit".to_owned(),
     };
     let examples = few(&plan.live_replicas_examples, EXAMPLES_MAX);
-    let is_whole = plan.live_replicas_least >= plan.n;
+    let n = plan.quorum_after.map_or(plan.n, |after| after.n.min(plan.n));
+    let is_whole = plan.live_replicas_least >= n;
     let examples =
         if examples.is_empty() || is_whole { String::new() } else { format!(" (partitions {examples})") };
     let minimum = match plan.replicas_moved_least {
@@ -44,10 +46,7 @@ fn effects(plan: &PlanForm) -> [String; 5] {
     [
         format!("{} will move ({minimum})", count(plan.replicas_moved.into(), "replica")),
         format!("{} to copy, {time}", bytes_for_people(plan.bytes)),
-        format!(
-            "live replicas during the change: at least {} of {}{examples}",
-            plan.live_replicas_least, plan.n
-        ),
+        format!("live replicas during the change: at least {} of {n}{examples}", plan.live_replicas_least),
         format!(
             "partitions with the best possible zone spread: {} of {}",
             becomes(&plan.zoned_before.to_string(), &plan.zoned_after.to_string()),

@@ -7,7 +7,6 @@ use shared::wire::background::{BackgroundSettings, JobKind, Limit};
 use crate::command::plan::file;
 use crate::command::plan::report::print;
 use crate::command::plan::staging::of_what_is_staged;
-use crate::form::operation::OperationForm;
 use crate::form::plan::PlanFile;
 use crate::prelude::*;
 
@@ -17,8 +16,8 @@ use crate::prelude::*;
 /// loses. DISK PEAK is its disk usage after receiving all new replicas and before deleting old ones.
 ///
 /// The report also lists the transfers between nodes, their duration at the current limits, the fewest live
-/// replicas of any partition during the change, and anything that blocks a commit. Nothing changes until
-/// `plan commit`. Exits 4 if nothing is staged.
+/// replicas of any partition during the change, and anything that blocks a commit. If the replication factor
+/// changes, it gives the resulting R and W. Nothing changes until `plan commit`. Exits 4 if nothing is staged.
 ///
 /// The estimate assumes that a node receives 25,000 records/s or 30MiB/s, whichever is slower. During a ring
 /// change, its measured rate, time remaining and limit go to standard error.
@@ -75,7 +74,9 @@ impl Verb for PlanShow {
 async fn show_running(app: &mut App, members: &Members) -> Option<OperationId> {
     let operation = members.view.operations.iter().find(|operation| !operation.state.is_over())?;
     if app.output.format().is_table() {
-        app.output.tell(&[OperationForm::new(operation, &members.view).line()]);
+        if let Ok(form) = members.operation_form(operation).await {
+            app.output.tell(&[form.line()]);
+        }
         if let Some(activity) = members.activity(JobKind::Transfer).await {
             app.output.tell(&activity.lines());
         }

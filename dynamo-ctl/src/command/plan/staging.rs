@@ -1,44 +1,93 @@
 //! Stages changes of the ring, and asks the cluster for their plan.
 
-use shared::wire::admin::{Admin, Done};
+use shared::wire::admin::Done;
+use shared::wire::cluster::ClusterView;
 use shared::wire::plan::Change;
+use shared::wire::replication::{PlanQuery, ReplicationReport};
 
 use crate::command::plan::report::print;
-use crate::form::change::StagedForm;
+use crate::form::change::{ChangeForm, StagedForm};
 use crate::form::plan::PlanFile;
+use crate::form::replication::ReplicationForm;
 use crate::members::strange;
 use crate::prelude::*;
 
+/// Everything that is staged.
+pub(super) fn staged(view: &ClusterView, report: &ReplicationReport) -> PlanQuery {
+    let changes = view.staged.iter().map(|staged| staged.change.clone()).collect();
+    PlanQuery::new(changes, report.staged.as_ref().map(|staged| staged.replicas))
+}
+
+/// Whether a commit would do anything. Restoring a mixed replication factor needs no staged change.
+pub(super) fn has_plan(view: &ClusterView, report: &ReplicationReport) -> bool {
+    staged(view, report) != PlanQuery::default() || ReplicationForm::new(report, view).needs_restoring()
+}
+
 /// The plan of what is staged. There is none where nothing is.
 pub(super) async fn of_what_is_staged(members: &Members) -> Result<PlanFile, Problem> {
-    if members.view.staged.is_empty() {
+    let report = members.replication().await?;
+    if !has_plan(&members.view, &report) {
         return Err(Problem::new(Exit::NotFound, "nothing-staged", "nothing is staged, so there is no plan")
             .try_this("stage a change, such as `dynamo-ctl node join NAME`; `dynamo-ctl node list` shows waiting nodes"));
     }
-    of_these(members, Vec::new()).await
+    plan(members, PlanQuery::default(), &report).await
 }
 
 /// The plan of these changes on top of what is staged.
-pub(crate) async fn of_these(members: &Members, changes: Vec<Change>) -> Result<PlanFile, Problem> {
-    let plan = members.plan(changes).await?;
-    Ok(PlanFile::of_cluster(&plan, &members.view))
+pub(crate) async fn of_these(members: &Members, changes: PlanQuery) -> Result<PlanFile, Problem> {
+    check_protocol(members, &changes)?;
+    plan(members, changes, &members.replication().await?).await
 }
 
-/// Stages changes and says how to go on; or shows the plan that they would give.
+async fn plan(
+    members: &Members,
+    changes: PlanQuery,
+    report: &ReplicationReport,
+) -> Result<PlanFile, Problem> {
+    let replicas = changes.replicas.or(staged(&members.view, report).replicas);
+    Ok(PlanFile::of_cluster(&members.plan(changes).await?, &members.view, replicas))
+}
+
+fn check_protocol(members: &Members, changes: &PlanQuery) -> Result<(), Problem> {
+    if changes.replicas.is_none() || members.supports_replica_changes() {
+        return Ok(());
+    }
+    let error = "changing the replication factor needs a finished upgrade to release 0.3; nothing was staged";
+    Err(Problem::new(Exit::Refused, "refused", error)
+        .because(format!(
+            "the cluster is at protocol {}, and the change needs protocol 3",
+            members.view.protocol
+        ))
+        .try_this("upgrade every node, then run `dynamo-ctl upgrade finish`"))
+}
+
+/// [`stage_all`] for changes of members.
 pub(crate) async fn stage(
     app: &mut App,
     members: &Members,
     changes: Vec<Change>,
     dry_run: bool,
 ) -> Result<Exit, Stop> {
+    stage_all(app, members, PlanQuery::new(changes, None), dry_run).await
+}
+
+/// Stages changes and says how to go on; or shows the plan that they would give.
+pub(crate) async fn stage_all(
+    app: &mut App,
+    members: &Members,
+    changes: PlanQuery,
+    dry_run: bool,
+) -> Result<Exit, Stop> {
+    check_protocol(members, &changes)?;
     if dry_run {
         let plan = of_these(members, changes).await?;
         print(&mut app.output, plan, Some("resulting plan:"))?;
         app.output.note("nothing was staged");
         return Ok(Exit::Ok);
     }
-    let forms: Vec<_> = changes.iter().map(Into::into).collect();
-    let Done::Staged { numbers, .. } = members.change(app, &Admin::Stage { changes }).await? else {
+    let forms = ChangeForm::all(&changes.changes, changes.replicas);
+    let resized = changes.replicas.and_then(|n| members.view.quorum.resized(n).ok());
+    let Done::Staged { numbers, .. } = members.stage(app, changes).await? else {
         return Err(strange().into());
     };
     let staged = numbers.into_iter().zip(forms).map(|(number, change)| StagedForm {
@@ -50,6 +99,9 @@ pub(crate) async fn stage(
     });
     let lines = vec!["staged:".to_owned()];
     app.output.document(&Document { kind: "staged", head: (), lines, items: staged.collect() })?;
+    if let Some(after) = resized {
+        app.output.note(&format!("{} becomes {after} when the operation completes", members.view.quorum));
+    }
     app.output
         .note("no data moves yet: review with `dynamo-ctl plan show`, then run `dynamo-ctl plan commit`");
     Ok(Exit::Ok)

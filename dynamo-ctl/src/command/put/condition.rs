@@ -3,6 +3,7 @@
 use dynamo_client::conditional::{ConditionalOptions, Expiry, Operation, Precondition, Updated, Version};
 use shared::key::Value;
 use shared::level::Durability;
+use shared::token::Token;
 use shared::wire::client::Written;
 
 use crate::prelude::*;
@@ -52,15 +53,15 @@ pub(crate) fn check(key: &Key, updated: &Updated) -> Result<(), Problem> {
 }
 
 /// Describes an applied update like a plain write.
-pub(crate) fn written(map: &ClusterMap, bucket: &Name, updated: Updated) -> Written {
+pub(crate) fn written(map: &ClusterMap, bucket: &Name, key: &Key, updated: Updated) -> Written {
+    let found = map.bucket_named(bucket);
+    // While the replication factor changes, the key may have another number of owners than N.
+    let owners = found.and_then(|(id, _)| u8::try_from(map.owners_of(Token::of(id, key)).len()).ok());
     Written {
         context: updated.context,
         siblings: 1,
-        siblings_max: map
-            .bucket_named(bucket)
-            .and_then(|(_, bucket)| bucket.siblings_max)
-            .unwrap_or(map.siblings_max),
-        replicas: map.quorum.n() / 2 + 1,
+        siblings_max: found.and_then(|(_, bucket)| bucket.siblings_max).unwrap_or(map.siblings_max),
+        replicas: owners.unwrap_or(map.quorum.n()) / 2 + 1,
         fallbacks: 0,
         durability: Durability::Synced,
     }

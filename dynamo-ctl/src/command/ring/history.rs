@@ -1,6 +1,7 @@
 //! `ring history`: lists past ring changes.
 
 use shared::wire::cluster::RingChange;
+use shared::wire::replication::ReplicationReport;
 
 use crate::form::change::{ChangeForm, in_words};
 use crate::prelude::*;
@@ -16,7 +17,9 @@ impl Verb for RingHistory {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
-        let items: Vec<Version> = members.view.history.iter().map(Version::from).collect();
+        let report = members.replication().await?;
+        let items: Vec<Version> =
+            members.view.history.iter().map(|change| Version::new(change, &report)).collect();
         app.output.list("ring-history", (), items)?;
         Ok(Exit::Ok)
     }
@@ -37,14 +40,15 @@ struct Version {
     is_remembered: bool,
 }
 
-impl From<&RingChange> for Version {
-    fn from(change: &RingChange) -> Self {
+impl Version {
+    fn new(change: &RingChange, report: &ReplicationReport) -> Self {
+        let replicas = change.operation.and_then(|operation| ChangeForm::of_operation(operation, report));
         Self {
             number: change.ring_version,
             at: moment(change.at_ms),
             author: change.author.clone(),
             operation: change.operation.map(|operation| operation.to_string()),
-            changes: change.changes.iter().map(ChangeForm::from).collect(),
+            changes: change.changes.iter().map(ChangeForm::from).chain(replicas).collect(),
             replicas_moved: change.replicas_moved,
             is_remembered: !change.before.is_empty(),
         }
@@ -77,7 +81,11 @@ mod tests {
             .history
             .iter()
             .map(|change| {
-                Version::from(change).cells(false).into_iter().map(|cell| cell.text + "|").collect()
+                Version::new(change, &sample::replication())
+                    .cells(false)
+                    .into_iter()
+                    .map(|cell| cell.text + "|")
+                    .collect()
             })
             .collect();
         assert_eq!(

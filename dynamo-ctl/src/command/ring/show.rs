@@ -5,6 +5,7 @@ use shared::wire::cluster::{ClusterView, NodeView, PartitionView, Phase, RingVie
 
 use crate::command::ring::strip::strip;
 use crate::form::node::NodeForm;
+use crate::form::replication::ReplicationForm;
 use crate::members::name_of;
 use crate::output::Format;
 use crate::prelude::*;
@@ -32,12 +33,18 @@ impl Verb for RingShow {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
         let ring = members.ring().await?;
-        print(&mut app.output, &members.view, &ring)?;
+        let replication = ReplicationForm::new(&members.replication().await?, &members.view);
+        print(&mut app.output, &members.view, &ring, &replication)?;
         Ok(Exit::Ok)
     }
 }
 
-fn print(output: &mut Output, view: &ClusterView, ring: &RingView) -> Result<(), Stop> {
+fn print(
+    output: &mut Output,
+    view: &ClusterView,
+    ring: &RingView,
+    replication: &ReplicationForm,
+) -> Result<(), Stop> {
     let nodes: Vec<ShareRow> = view
         .nodes
         .iter()
@@ -45,7 +52,7 @@ fn print(output: &mut Output, view: &ClusterView, ring: &RingView) -> Result<(),
         .map(|node| ShareRow::new(node, view, ring))
         .collect();
     let moving = ring.partitions.iter().filter(|partition| partition.next.is_some()).count();
-    let lines = vec![format!(
+    let mut lines = vec![format!(
         "ring version {}  {}  Q={}  {}",
         ring.ring_version,
         view.quorum,
@@ -56,6 +63,7 @@ fn print(output: &mut Output, view: &ClusterView, ring: &RingView) -> Result<(),
             format!("{} moving", count(moving as u64, "partition"))
         }
     )];
+    lines.extend(replication.lines());
     let head = RingHead { ring_version: ring.ring_version, partitions: ring.partitions.len(), moving, nodes };
     let whole = Document { kind: "ring", head, lines, items: partitions(view, ring) };
     if output.format() == Format::Table {
@@ -187,7 +195,8 @@ mod tests {
 
     fn printed(format: Format) -> String {
         let (mut output, out, _) = captured(Some(format), false);
-        print(&mut output, &sample::view(), &sample::ring()).unwrap();
+        let replication = ReplicationForm::new(&sample::replication(), &sample::view());
+        print(&mut output, &sample::view(), &sample::ring(), &replication).unwrap();
         out.text()
     }
 

@@ -210,6 +210,12 @@ async fn check_nothing_is_pending(
         Ok(_) if replica.is_owner => None,
         Ok(_) => Some(format!("{} holds a hint or an old copy of the key", map.name_of(replica.node))),
     });
+    // A read of "all N" would cover only some owners of a longer list.
+    let (n, owners) = (map.quorum.n(), inspection.replicas.iter().filter(|replica| replica.is_owner).count());
+    if u8::try_from(owners).is_ok_and(|owners| map.quorum.scale(n, owners) < owners) {
+        cause =
+            Some("the replication factor of the key is changing; see `dynamo-ctl cluster show`".to_owned());
+    }
     // Any member may be a fallback on the other side of a partition. A client certificate cannot see which are down.
     if cause.is_none()
         && app.may_see_nodes().is_ok()
