@@ -1,5 +1,6 @@
 //! A fixture for tests: nodes with real links on loopback that answer what the test tells them to.
 
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -47,6 +48,8 @@ type Answering<Q, A> = Mutex<Box<dyn FnMut(usize, Q) -> Option<A> + Send>>;
 /// What all nodes share.
 pub(crate) struct Shared {
     pub(crate) map: Mutex<ClusterMap>,
+    /// What every response reports.
+    pub(crate) farthest_rtt_ms: AtomicU32,
     scripts: Mutex<Vec<Script>>,
     heard: Mutex<Vec<(usize, Request)>>,
     held: Mutex<Vec<(Answer, Responder)>>,
@@ -107,6 +110,7 @@ impl Fixture {
         let shared = Arc::new(Shared {
             map: Mutex::new(sample::map(&ports)),
             scripts: Mutex::new((0..count).map(refuse).collect()),
+            farthest_rtt_ms: AtomicU32::new(0),
             heard: Mutex::default(),
             held: Mutex::default(),
             silenced: Mutex::default(),
@@ -250,7 +254,9 @@ impl Shared {
 
     fn respond(&self, result: Result<Answer, Failure>, responder: Responder) {
         let state_version = self.map.lock().unwrap().version;
-        self.say(Some(Response::new(state_version, result)), responder);
+        let mut response = Response::new(state_version, result);
+        response.farthest_rtt_ms = self.farthest_rtt_ms.load(Relaxed);
+        self.say(Some(response), responder);
     }
 
     fn say<T: Serialize>(&self, answer: Option<T>, responder: Responder) {

@@ -504,6 +504,23 @@ mod tests {
     }
 
     #[test]
+    fn a_zone_outlasts_a_renewal_of_its_profile_but_not_a_removal() {
+        let home = tempfile::tempdir().unwrap();
+        let path = home.path().join("config.toml");
+        fs::write(&path, "[profile.dev]\naddresses = []\nca = 'x'\nzone = 'west'\n").unwrap();
+        let zone_after = |is_removed: bool| {
+            let mut profiles = Profiles::load(Some(&path)).unwrap();
+            if is_removed {
+                profiles.remove(&name("dev")).unwrap();
+            }
+            profiles.set(name("dev"), profile());
+            profiles.save().unwrap();
+            Profiles::load(Some(&path)).unwrap().contents.profile[&name("dev")].zone.clone()
+        };
+        assert_eq!([false, true].map(zone_after), [Some(name("west")), None]);
+    }
+
+    #[test]
     fn paths_are_relative_to_the_file() {
         let mut profiles = Profiles::parse("/etc/dynamo/config.toml".into(), "").unwrap();
         profiles.set(name("dev"), profile());

@@ -5,6 +5,7 @@ mod conditional;
 mod listing;
 mod overload;
 mod types;
+mod zones;
 
 use std::collections::BTreeSet;
 use std::net::UdpSocket;

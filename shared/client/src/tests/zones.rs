@@ -1,0 +1,126 @@
+//! Which zone coordinates.
+
+use shared::id::Name;
+use shared::wire::rpc::{BatchItem, BatchOutcome};
+
+use super::*;
+use crate::BatchWrite;
+
+fn zone(node: usize) -> Name {
+    format!("z{}", node % 3).parse().unwrap()
+}
+
+/// Six nodes that succeed, dealt out to three zones. Every key has an owner in each zone.
+fn three_zones(farthest_rtt_ms: u32) -> Fixture {
+    let fixture = Fixture::of(6);
+    fixture.shared.farthest_rtt_ms.store(farthest_rtt_ms, Relaxed);
+    fixture
+        .shared
+        .map
+        .lock()
+        .unwrap()
+        .members
+        .values_mut()
+        .enumerate()
+        .for_each(|(node, member)| member.zone = zone(node));
+    fixture.script_all(|request| match &request.verb {
+        Verb::Get(_) => Reply::Answer(got(&["milk"])),
+        Verb::Batch(items) => {
+            let Answer::Written(written) = written(1) else { unreachable!() };
+            Reply::Answer(Answer::Batch(vec![BatchOutcome::Written(written); items.len()]))
+        }
+        _ => Reply::Answer(written(1)),
+    });
+    fixture
+}
+
+/// With one seed, because a seed that is slow to connect is tried last afterwards.
+async fn connect(fixture: &Fixture) -> Client {
+    Client::connect_with(&fixture.addresses()[2..3], &fixture.client_credentials(), brisk()).await.unwrap()
+}
+
+/// Makes puts, gets and a batch, and checks that owners in one zone coordinate them all.
+async fn assert_served_by(fixture: &Fixture, client: &Client, expected: &Name) {
+    let names: Vec<String> = (0..20).map(|number| number.to_string()).collect();
+    for name in &names {
+        put(client, name).await.unwrap();
+        get(client, name).await.unwrap();
+    }
+    let write = |(name, context): (&String, _)| {
+        let options = PutOptions { context, ..PutOptions::default() };
+        BatchWrite::new(default_bucket(), key(name), Some("milk".into()), options)
+    };
+    let writes = names.iter().zip([None, Some(context())].into_iter().cycle()).map(write).collect();
+    assert!(client.write_batch(writes).await.iter().all(Result::is_ok));
+    for (node, request) in fixture.heard() {
+        let keys = match request.verb {
+            Verb::Get(get) => vec![get.key],
+            Verb::Put(put) => vec![put.key],
+            Verb::Batch(items) => {
+                let key = |item| if let BatchItem::Put(_, _, put) = item { put.key } else { unreachable!() };
+                items.into_iter().map(key).collect()
+            }
+            other => panic!("{other:?}"),
+        };
+        assert!(
+            zone(node) == *expected && keys.iter().all(|key| fixture.owners(key).contains(&node)),
+            "{node}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_preferred_zone_coordinates() {
+    let fixture = three_zones(0);
+    let client = connect(&fixture).await;
+    assert!(client.prefer_zone(&zone(1)));
+    assert_served_by(&fixture, &client, &zone(1)).await;
+}
+
+#[tokio::test]
+async fn between_sites_the_zone_that_answers_first_coordinates_from_the_first_request_on() {
+    let fixture = three_zones(60_000);
+    let silent = UdpSocket::bind("127.0.0.1:0").unwrap();
+    for member in
+        fixture.shared.map.lock().unwrap().members.values_mut().filter(|member| member.zone != zone(2))
+    {
+        member.address = silent.local_addr().unwrap();
+    }
+    let nearest = zone(2);
+    let is_routed = |client: &Client| {
+        let map = client.map();
+        let first = |partition| client.candidates(&map, PartitionId(partition))[0].node.unwrap();
+        (0..8).all(|partition| map.members[&first(partition)].zone == nearest)
+    };
+    // On a busy machine a probe can time out.
+    let mut client = connect(&fixture).await;
+    for _ in 0..10 {
+        if !is_routed(&client) {
+            client = connect(&fixture).await;
+        }
+    }
+    assert_eq!(client.farthest_rtt(), Duration::from_mins(1));
+    assert_served_by(&fixture, &client, &nearest).await;
+}
+
+#[tokio::test]
+async fn on_a_lan_the_first_owner_coordinates_also_if_the_preferred_zone_has_no_member() {
+    let fixture = three_zones(0);
+    let client = connect(&fixture).await;
+    assert!(!client.prefer_zone(&"elsewhere".parse().unwrap()));
+    for name in ["a", "b", "c", "d", "e"] {
+        put(&client, name).await.unwrap();
+        assert_eq!(fixture.heard().pop().unwrap().0, fixture.owners(&key(name))[0]);
+    }
+}
+
+#[tokio::test]
+async fn another_zone_takes_over_when_the_preferred_one_fails() {
+    let fixture = three_zones(0);
+    [1, 4].into_iter().for_each(|node| fixture.script(node, |_| Reply::Hang));
+    let client = connect(&fixture).await;
+    client.prefer_zone(&zone(1));
+    put(&client, "cart").await.unwrap();
+    let [(first, one), (second, other)] = &fixture.heard()[..] else { panic!("{:?}", fixture.heard()) };
+    assert!(zone(*first) == zone(1) && zone(*second) != zone(1) && one.id == other.id);
+}
