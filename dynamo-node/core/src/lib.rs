@@ -41,6 +41,7 @@ pub mod gateway;
 mod hint;
 pub mod ids;
 mod in_flight;
+mod in_transit;
 pub mod input;
 pub mod load;
 mod look;

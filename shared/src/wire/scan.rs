@@ -85,6 +85,8 @@ pub struct RecordScan {
     pub limit: u32,
     /// How many owners of each partition must answer; `None`: the highest R of the buckets.
     pub r: Option<u8>,
+    /// Whether at least a majority must answer, whatever R is. Unlike a number, this stays true when the replication factor changes.
+    pub majority: bool,
 }
 
 impl RecordScan {
@@ -97,6 +99,7 @@ impl RecordScan {
             last: Token(u128::MAX),
             limit: KEYS_PAGE_MAX,
             r: None,
+            majority: false,
         }
     }
 

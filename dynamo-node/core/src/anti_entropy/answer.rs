@@ -3,16 +3,13 @@
 use shared::id::NodeId;
 use shared::token::PartitionId;
 
-use super::descent::children;
+use super::descent::{SPANS_MAX, children};
 use crate::context::Context;
 use crate::ids::OpId;
 use crate::message::{Body, Compare, StreamReply, StreamRequest};
 use crate::pending::{About, ExchangeStep, Pending};
 use crate::store::{Found, Query, Span};
 use crate::view::View;
-
-/// More spans than anybody asks about at once.
-const SPANS_MAX: usize = 256;
 
 /// Takes a question to the store; gives back what is none.
 ///

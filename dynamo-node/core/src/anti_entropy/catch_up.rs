@@ -20,13 +20,13 @@ impl AntiEntropy {
             return;
         }
         let slots = if caught_up.lacks_data() { cx.config.fills_at_once.max(1) } else { 1 };
-        let mut peers = peers.to_vec();
+        let (all, mut peers) = (peers, peers.to_vec());
         // Peers take turns, which spreads the sources.
         for slot in 0..slots.div_ceil(peers.len().max(1)) {
             peers.retain(|&peer| {
                 let has_slot = slot == 0 || self.streaming.contains(&peer);
                 let running = self.catching_up().filter(|exchange| exchange.peer == peer).count();
-                has_slot && (running > slot || self.catch_up_with(cx, view, peer, slots))
+                has_slot && (running > slot || self.catch_up_with(cx, view, peer, all, slots))
             });
         }
     }
@@ -36,22 +36,36 @@ impl AntiEntropy {
     }
 
     /// Begins one of so many comparisons that may run at once. False if nothing is left for this peer.
-    fn catch_up_with(&mut self, cx: &mut Context<'_>, view: View<'_>, peer: NodeId, slots: usize) -> bool {
-        let caught_up = &view.members.caught_up;
-        let wanting = || caught_up.wanting((peer, view.version_of(peer)), view.state(), cx.now.monotonic);
+    fn catch_up_with(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        peer: NodeId,
+        peers: &[NodeId],
+        slots: usize,
+    ) -> bool {
+        let (caught_up, is_far) = (&view.members.caught_up, view.members.is_far(peer));
+        let wanting_of =
+            |peer| caught_up.wanting((peer, view.version_of(peer)), view.state(), cx.now.monotonic);
+        let wanting = || wanting_of(peer);
         if wanting().next().is_none() {
             return false;
         }
         // Two peers would send the same records side by side. After one of them, the other's root is mostly equal.
         let reserves = |exchange: &&Exchange| exchange.peer == peer || !self.stalled.contains(&exchange.peer);
-        let taken: BTreeSet<PartitionId> =
+        let mut taken: BTreeSet<PartitionId> =
             self.catching_up().filter(reserves).flat_map(Exchange::left).collect();
+        if is_far {
+            // What a near owner can send need not cross the distance.
+            let is_near = |other: &NodeId| !view.members.is_far(*other) && !self.stalled.contains(other);
+            taken.extend(peers.iter().copied().filter(is_near).flat_map(wanting_of));
+        }
         let free = wanting().filter(|partition| !taken.contains(partition));
         let mut partitions: Vec<PartitionId> = free.take(at_once(cx).saturating_mul(slots)).collect();
         // Batches shrink towards the end, so that all slots stay busy.
         partitions.truncate(partitions.len().div_ceil(slots));
         if partitions.is_empty() {
-            if caught_up.lacks_data() {
+            if caught_up.lacks_data() || is_far {
                 return false;
             }
             // Little is missing, and the other peer may be slow.

@@ -4,26 +4,34 @@
 
 use crate::store::Span;
 
-/// How many spans one step opens: 256 sums fill some 5 KiB.
-const OPENED_AT_ONCE: usize = 16;
+/// The most spans in one question that a peer answers.
+pub(super) const SPANS_MAX: usize = 256;
 
-/// How many spans are listed by one question.
-const LISTED_AT_ONCE: usize = 64;
-
-/// What is still ahead; the next is last.
-#[derive(Debug, Default)]
-pub(super) struct Descent {
-    ahead: Vec<Ahead>,
-    /// Whether a span that is mostly missing is listed whole.
-    streams: bool,
+/// How many spans one step takes.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Width {
+    opened: usize,
+    listed: usize,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Ahead {
-    /// Its children are to be compared.
-    Open(Span),
-    /// Its rows are to be compared.
-    List(Span),
+impl Width {
+    /// 256 sums fill some 5 KiB.
+    pub(super) const NEAR: Self = Self { opened: 16, listed: 64 };
+
+    /// Round trips to a distant peer cost more than longer messages.
+    pub(super) const FAR: Self = Self { opened: 64, listed: SPANS_MAX };
+}
+
+/// What is still ahead.
+#[derive(Debug, Default)]
+pub(super) struct Descent {
+    /// Spans whose children are to be compared.
+    to_open: Vec<Span>,
+    /// Spans whose rows are to be compared. They wait until they fill a step.
+    to_list: Vec<Span>,
+    width: Width,
+    /// Whether a span that is mostly missing is listed whole.
+    streams: bool,
 }
 
 /// The next step.
@@ -39,22 +47,20 @@ pub(super) enum Way {
 
 impl Descent {
     /// Begins with a span that differs. `own`: what lies under it here.
-    pub(super) fn from(span: Span, own: u128, streams: bool) -> Self {
-        Self { ahead: vec![Ahead::of(span, own)], streams }
+    pub(super) fn from(span: Span, own: u128, width: Width, streams: bool) -> Self {
+        let mut descent = Self { width, streams, ..Self::default() };
+        descent.push(span, own);
+        descent
     }
 
-    /// Takes out the next step.
+    /// Takes out the next step. Its spans are in ring order.
     pub(super) fn step(&mut self) -> Way {
-        match self.ahead.last() {
-            None => Way::Done,
-            Some(Ahead::Open(_)) => Way::Open(self.take(OPENED_AT_ONCE, |ahead| match ahead {
-                Ahead::Open(span) => Some(span),
-                Ahead::List(_) => None,
-            })),
-            Some(Ahead::List(_)) => Way::List(self.take(LISTED_AT_ONCE, |ahead| match ahead {
-                Ahead::List(span) => Some(span),
-                Ahead::Open(_) => None,
-            })),
+        if self.to_list.len() < self.width.listed && !self.to_open.is_empty() {
+            Way::Open(take_first(&mut self.to_open, self.width.opened))
+        } else if self.to_list.is_empty() {
+            Way::Done
+        } else {
+            Way::List(take_first(&mut self.to_list, self.width.listed))
         }
     }
 
@@ -63,38 +69,30 @@ impl Descent {
         let mut places: Vec<u16> = places.to_vec();
         places.sort_unstable();
         let mut sums = (0_u16..).zip(own).map(|(place, &own)| (own, places.binary_search(&place).is_ok()));
-        let mut found = Vec::new();
         for &parent in under {
             let children = parent.children().zip(&mut sums);
             let children: Vec<Child> =
                 children.map(|(span, (own, differs))| Child { span, own, differs }).collect();
             if self.streams && are_mostly_missing(&children) {
-                found.push(Ahead::List(parent));
+                self.to_list.push(parent);
             } else {
-                let differing = children.iter().filter(|child| child.differs);
-                found.extend(differing.map(|child| Ahead::of(child.span, child.own)));
+                for child in children.iter().filter(|child| child.differs) {
+                    self.push(child.span, child.own);
+                }
             }
         }
-        self.ahead.extend(found.into_iter().rev());
     }
 
-    fn take(&mut self, most: usize, kind: impl Fn(Ahead) -> Option<Span>) -> Vec<Span> {
-        let mut taken = Vec::new();
-        while taken.len() < most
-            && let Some(span) = self.ahead.last().copied().and_then(&kind)
-        {
-            self.ahead.pop();
-            taken.push(span);
-        }
-        taken
+    /// Where nothing lies here, everything there is wanted: there is no sum to compare.
+    fn push(&mut self, span: Span, own: u128) {
+        if span.is_leaf() || own == 0 { &mut self.to_list } else { &mut self.to_open }.push(span);
     }
 }
 
-impl Ahead {
-    /// Where nothing lies here, everything there is wanted: there is no sum to compare.
-    fn of(span: Span, own: u128) -> Self {
-        if span.is_leaf() || own == 0 { Self::List(span) } else { Self::Open(span) }
-    }
+/// Removes the spans that come first on the ring. Children precede their parent's successors, so this is depth first.
+fn take_first(spans: &mut Vec<Span>, most: usize) -> Vec<Span> {
+    spans.sort_unstable();
+    spans.drain(..most.min(spans.len())).collect()
 }
 
 /// A child of a span that was opened.
@@ -133,12 +131,13 @@ mod tests {
             let from = (span.first - WHOLE.first) as usize;
             leaves[from..from + span.leaves as usize].iter().sum()
         };
-        let mut descent = Descent::from(WHOLE, sum(own, WHOLE), false);
+        let mut descent = Descent::from(WHOLE, sum(own, WHOLE), Width::NEAR, false);
         let mut most = 0;
         loop {
             match descent.step() {
                 Way::Done => return most,
                 Way::List(spans) => {
+                    assert!(spans.is_sorted() && spans.len() <= SPANS_MAX);
                     for span in spans {
                         listed.extend(span.first..=span.last());
                     }
@@ -152,7 +151,7 @@ mod tests {
                     descent.apart(&under, &ours, &places.collect::<Vec<u16>>());
                 }
             }
-            most = most.max(descent.ahead.len());
+            most = most.max(descent.to_open.len() + descent.to_list.len());
         }
     }
 

@@ -12,7 +12,7 @@ use shared::id::{BucketId, NodeId};
 use shared::token::PartitionId;
 use shared::wire::repair::Comparison;
 
-use super::descent::{Descent, Way, children};
+use super::descent::{Descent, Way, Width, children};
 use crate::comparison::{Compared, Course, Equal, Purpose, Verdict, Want};
 use crate::context::Context;
 use crate::ids::OpId;
@@ -81,6 +81,8 @@ pub(super) struct Exchange {
     peer_lacks_data: bool,
     peer_version: u64,
     course: Course,
+    /// The memory of the pages that were completed since it was last asked.
+    pub(super) completed_bytes: usize,
     begun: Instant,
     /// When anything last moved.
     moved: Instant,
@@ -94,6 +96,8 @@ pub(super) struct Timeouts {
     pub(super) answer_ms: u64,
     /// Records, which may be large.
     pub(super) records_ms: u64,
+    /// How often that was doubled.
+    pub(super) doublings: u32,
 }
 
 /// What a comparison is to be.
@@ -135,6 +139,7 @@ impl Exchange {
             peer_lacks_data: false,
             peer_version: view.version_of(peer),
             course: Course::default(),
+            completed_bytes: 0,
             begun: cx.now.monotonic,
             moved: cx.now.monotonic,
             timeouts,
@@ -167,6 +172,24 @@ impl Exchange {
             ExchangeState::Roots { partitions } => partitions.clone(),
             _ => self.differing.iter().copied().collect(),
         }
+    }
+
+    /// The partition whose records it may be taking in, or is about to.
+    pub(super) fn current(&self) -> Option<PartitionId> {
+        match &self.stage {
+            ExchangeState::Roots { partitions } if partitions.len() == 1 => partitions.first().copied(),
+            _ => self.differing.front().copied(),
+        }
+    }
+
+    /// Gives up the last waiting partition that is not `busy`, as the plan of another exchange. Only streamed pages
+    /// are bounded in bytes, so only exchanges that stream run side by side.
+    pub(super) fn split_off(&mut self, busy: &BTreeSet<PartitionId>) -> Option<Plan> {
+        let place = self.differing.iter().rposition(|partition| !busy.contains(partition));
+        let partition = self.differing.remove(place.filter(|&place| place > 0 && self.streams)?)?;
+        self.differed.retain(|&differed| differed != partition);
+        let (peer, purpose, bucket) = (self.peer, self.purpose, self.bucket);
+        Some(Plan { peer, purpose, partitions: vec![partition], want: None, bucket })
     }
 
     /// How an onlooker sees it.
@@ -248,7 +271,9 @@ impl Exchange {
                 Compare::Differ { partitions, lacks_data, absent, epochs, streams, .. },
             ) => {
                 let is_bulk = matches!(self.purpose, Purpose::CatchUp | Purpose::Fill);
-                self.streams = is_bulk && streams;
+                // Streaming reads more at the source than listing and fetching do, but takes half the round trips.
+                let saves_round_trips = view.members.is_far(self.peer) && !lacks_data && !self.is_partial();
+                self.streams = streams && (is_bulk || saves_round_trips);
                 self.peer_lacks_data = lacks_data && !self.is_rebuilding(view);
                 if self.peer_lacks_data && !self.purpose.is_repair() {
                     // Absence there is no evidence (rule P7). Asked again after a while, when the peer may have been refilled.
@@ -403,7 +428,7 @@ impl Exchange {
 
     /// When it is given up, if nothing moves before.
     pub(super) fn deadline(&self) -> Instant {
-        let Timeouts { answer_ms, records_ms } = self.timeouts;
+        let Timeouts { answer_ms, records_ms, .. } = self.timeouts;
         let records_ms = records_ms + self.oversize_ms();
         self.moved.plus_ms(if self.awaits_records() { records_ms } else { answer_ms })
     }
@@ -492,7 +517,8 @@ impl Exchange {
             return;
         };
         let own = self.own.get(&partition).map_or(0, |&(root, _)| root);
-        self.descent = Descent::from(Span::of(view.arc(partition)), own, self.streams);
+        let width = if view.members.is_far(self.peer) { Width::FAR } else { Width::NEAR };
+        self.descent = Descent::from(Span::of(view.arc(partition)), own, width, self.streams);
         self.go_down(cx, view);
     }
 

@@ -13,6 +13,7 @@ mod answer;
 mod catch_up;
 mod descent;
 mod exchange;
+mod parallel;
 mod schedule;
 
 use std::cmp::Reverse;
@@ -23,10 +24,11 @@ use shared::level::Durability;
 use shared::token::PartitionId;
 use shared::wire::repair::{Comparison, Round};
 
-use crate::backoff::Backoff;
+use crate::backoff::{Backoff, timeout_ms};
 use crate::comparison::{Compared, Course, Demand, Equal, Purpose, Report, Want};
 use crate::context::Context;
 use crate::ids::OpId;
+use crate::in_transit::InTransit;
 use crate::message::{Body, Compare};
 use crate::pending::{ExchangeStep, Pending};
 use crate::store::{Outcome, StoreFailure, StoreOp};
@@ -36,10 +38,12 @@ use crate::view::View;
 use exchange::{Exchange, Plan, Timeouts};
 use schedule::Schedule;
 
-/// The most bytes of streamed pages between request and sync. A larger record travels alone.
-const STREAM_BYTES_MAX: usize = 8 << 20;
+/// The most bytes of streamed pages between request and sync. A larger record travels alone. Distant links add
+/// what they hold, up to the maximum.
+const STREAM_BYTES: usize = 8 << 20;
+const STREAM_BYTES_MAX: usize = 32 << 20;
 
-/// All comparisons under way. With each peer at most one is for repair.
+/// All comparisons under way. With each peer at most one is for repair, apart from those that it has split off.
 #[derive(Debug, Default)]
 pub(crate) struct AntiEntropy {
     exchanges: BTreeMap<OpId, Exchange>,
@@ -52,6 +56,7 @@ pub(crate) struct AntiEntropy {
     stalled: BTreeSet<NodeId>,
     /// Peers that are known to stream. Only their pages are bounded in bytes, so only they serve several partitions of a rebuild at once.
     streaming: BTreeSet<NodeId>,
+    bytes_in_transit: InTransit,
     /// What catching up has brought, and is not yet reported.
     received: Course,
     /// What was taken in by transfers, and not yet reported.
@@ -74,9 +79,9 @@ impl AntiEntropy {
             exchanges.filter(|exchange| is_stuck(exchange)).map(|exchange| exchange.id).collect();
         for id in stuck {
             // Only silence says that the peer may need longer. A failure of this node's own store does not.
+            // Pages that time out side by side double the wait once.
             if let Some(exchange) = self.exchanges.get(&id).filter(|exchange| exchange.awaits_records())
-// Pages that time out side by side double the wait once.
-&& exchange.timeouts.records_ms >= self.backoff.wait_ms(exchange.peer, 0, cx.config)
+                && exchange.timeouts.doublings >= self.backoff.doublings(exchange.peer)
             {
                 self.backoff.gave_up(exchange.peer);
             }
@@ -175,12 +180,13 @@ impl AntiEntropy {
     pub(crate) fn release(&mut self, cx: &mut Context<'_>, mut may_transfer: impl FnMut() -> bool) {
         let running = self.exchanges.values().filter(|exchange| !exchange.is_held());
         let mut bytes: usize = running.map(Exchange::page_bytes).fold(0, usize::saturating_add);
+        let window = self.bytes_in_transit.window(cx.now.monotonic, STREAM_BYTES, STREAM_BYTES_MAX);
         for exchange in self.exchanges.values_mut().filter(|exchange| exchange.is_held()) {
             if exchange.purpose.is_transfer() && !may_transfer() {
                 continue;
             }
             let with_it = bytes.saturating_add(exchange.page_bytes());
-            if bytes > 0 && with_it > STREAM_BYTES_MAX {
+            if bytes > 0 && with_it > window {
                 break;
             }
             bytes = with_it;
@@ -313,8 +319,15 @@ impl AntiEntropy {
 
     fn start(&mut self, cx: &mut Context<'_>, view: View<'_>, plan: Plan) {
         cx.counters.exchanges += u64::from(plan.purpose.is_repair());
-        let answer_ms = cx.config.retry_after_ms;
-        let timeouts = Timeouts { answer_ms, records_ms: self.backoff.wait_ms(plan.peer, 0, cx.config) };
+        self.open(cx, view, plan);
+    }
+
+    fn open(&mut self, cx: &mut Context<'_>, view: View<'_>, plan: Plan) {
+        let timeouts = Timeouts {
+            answer_ms: timeout_ms(view, plan.peer, cx.config),
+            records_ms: self.backoff.wait_ms(view, plan.peer, 0, cx.config),
+            doublings: self.backoff.doublings(plan.peer),
+        };
         let exchange = Exchange::begin(cx, view, plan, timeouts);
         self.exchanges.insert(exchange.id, exchange);
     }
@@ -339,6 +352,8 @@ impl AntiEntropy {
             }
         }
         self.streaming.extend(exchange.streams.then_some(peer));
+        let completed_bytes = std::mem::take(&mut exchange.completed_bytes);
+        self.bytes_in_transit.completed(cx.now.monotonic, view.members.round_trip_ms(peer), completed_bytes);
         if purpose == Purpose::CatchUp {
             let course = exchange.take_course();
             self.received.records += course.records;
@@ -348,6 +363,7 @@ impl AntiEntropy {
         if exchange.is_over() {
             self.end(cx, id);
         }
+        self.parallelise(cx, view);
         self.release(cx, || false);
         synced_first(cx, view, equal)
     }
@@ -363,7 +379,9 @@ impl AntiEntropy {
         if exchange.purpose == Purpose::CatchUp {
             self.stalled.remove(&peer);
         }
-        self.schedule.ended(cx.now.monotonic, peer, exchange.purpose);
+        if !self.exchanges.values().any(|other| (other.peer, other.purpose) == (peer, exchange.purpose)) {
+            self.schedule.ended(cx.now.monotonic, peer, exchange.purpose);
+        }
         let partitions = exchange.differed.clone();
         if exchange.purpose.invites() && !exchange.is_partial() && !partitions.is_empty() {
             cx.send(peer, Body::Compare(Compare::Invite { partitions }));
@@ -373,15 +391,18 @@ impl AntiEntropy {
     /// A comparison does not get on: whoever wants it still has to want it again.
     fn give_up_on(&mut self, cx: &mut Context<'_>, id: OpId) {
         let Some(exchange) = self.exchanges.remove(&id) else { return };
+        // Exchanges that fail side by side count as one attempt.
+        let is_last =
+            !self.exchanges.values().any(|other| other.peer == exchange.peer && other.purpose.is_repair());
         if exchange.purpose.is_repair() {
             let not_before = cx.now.monotonic.plus_ms(cx.config.retry_after_ms);
-            self.schedule.gave_up(not_before, exchange.peer, exchange.purpose, exchange.left());
+            self.schedule.gave_up(not_before, exchange.peer, exchange.purpose, exchange.left(), is_last);
         }
         if exchange.purpose == Purpose::CatchUp {
             self.stalled.insert(exchange.peer);
         }
         if exchange.purpose == Purpose::Demanded {
-            self.reports.entry(exchange.peer).or_default().given_up += 1;
+            self.reports.entry(exchange.peer).or_default().given_up += u32::from(is_last);
         }
     }
 }

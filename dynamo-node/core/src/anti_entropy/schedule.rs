@@ -159,10 +159,11 @@ impl Schedule {
         peer: NodeId,
         purpose: Purpose,
         left: Vec<PartitionId>,
+        ends_attempt: bool,
     ) {
         let Some(turn) = self.turns.get_mut(&peer) else { return };
         turn.not_before = Some(not_before);
-        turn.tries += 1;
+        turn.tries += u32::from(ends_attempt);
         match purpose {
             _ if turn.tries > TRIES_MAX => {}
             Purpose::Scheduled => turn.ahead.extend(left),

@@ -13,9 +13,9 @@ use shared::wire::Protocol;
 use smallvec::smallvec;
 
 use super::discard::Discard;
-use crate::config::Config;
 use crate::context::Context;
 use crate::ids::OpId;
+use crate::in_transit::InTransit;
 use crate::message::{Body, Replicate, ReplicateEncoded};
 use crate::pending::{HandoffStep, Pending};
 use crate::record::{Encoded, RecordHash};
@@ -26,18 +26,21 @@ use crate::tally::{Tallies, Verdict};
 use crate::time::{Instant, Now};
 use crate::view::View;
 
-/// How many pages may be on their way, so that reading, sending and syncing overlap.
+/// How many pages may be on their way, so that reading, sending and syncing overlap. A distant link adds what it
+/// holds, up to the maximum.
 const PAGES_IN_FLIGHT: usize = 4;
+const PAGES_IN_FLIGHT_MAX: usize = 64;
 
-/// No further page is read while so many bytes are unconfirmed.
-const BYTES_IN_FLIGHT: u64 = 2 << 20;
+/// No further page is read while so many bytes are unconfirmed. The maximum is the window of a QUIC stream.
+const BYTES_IN_FLIGHT: usize = 2 << 20;
+const BYTES_IN_FLIGHT_MAX: usize = 8 << 20;
 
 /// One record on its way.
 #[derive(Debug)]
 struct Delivery {
     row: Row,
     hash: RecordHash,
-    bytes: u64,
+    bytes: usize,
     tallies: Tallies,
     /// Who was sent it to keep it for another, and for whom.
     wards: BTreeMap<NodeId, NodeId>,
@@ -76,7 +79,9 @@ pub(super) struct Handoff {
     /// Sent, not yet confirmed.
     sent: BTreeMap<OpId, Delivery>,
     /// How many bytes their values have.
-    pub(super) bytes_sent: u64,
+    pub(super) bytes_sent: usize,
+    records_in_transit: InTransit,
+    bytes_in_transit: InTransit,
     /// Confirmed, or not to be read, and not yet forgotten.
     forgetting: BTreeSet<Row>,
     /// Those that could not be read, and are not known to be gone.
@@ -110,6 +115,8 @@ impl Handoff {
             cursor: None,
             sent: BTreeMap::new(),
             bytes_sent: 0,
+            records_in_transit: InTransit::default(),
+            bytes_in_transit: InTransit::default(),
             forgetting: BTreeSet::new(),
             unreadable: BTreeSet::new(),
             is_reading: false,
@@ -139,12 +146,14 @@ impl Handoff {
     }
 
     /// Whether to read the next page now.
-    pub(super) fn has_space(&self, config: &Config) -> bool {
-        let in_flight = self.sent.len() + self.forgetting.len();
+    pub(super) fn has_space(&mut self, cx: &Context<'_>) -> bool {
+        let (now, in_flight) = (cx.now.monotonic, self.sent.len() + self.forgetting.len());
+        let before_page = |pages: usize| cx.config.handoff_window.saturating_mul(pages - 1);
+        let (local, max) = (before_page(PAGES_IN_FLIGHT), before_page(PAGES_IN_FLIGHT_MAX));
         !self.is_reading
             && !self.is_at_end
-            && self.bytes_sent < BYTES_IN_FLIGHT
-            && in_flight <= config.handoff_window.saturating_mul(PAGES_IN_FLIGHT - 1)
+            && self.bytes_sent < self.bytes_in_transit.window(now, BYTES_IN_FLIGHT, BYTES_IN_FLIGHT_MAX)
+            && in_flight <= self.records_in_transit.window(now, local, max)
     }
 
     /// Delivers a page.
@@ -166,7 +175,7 @@ impl Handoff {
                 Destined::Stays => continue,
                 Destined::For(targets, tallies) => (targets, tallies),
             };
-            let bytes = record.value_bytes() as u64;
+            let bytes = record.value_bytes();
             self.bytes_sent += bytes;
             let is_rerouted = targets != [as_owner(self.owner)];
             let wards = targets.iter().filter_map(|target| Some((target.node, target.stands_in_for?)));
@@ -285,7 +294,10 @@ impl Handoff {
         if delivery.tallies.verdict() != Verdict::Reached {
             return;
         }
-        if let Some(Delivery { row, hash, is_rerouted, .. }) = self.take_sent(op) {
+        if let Some(Delivery { row, hash, bytes, is_rerouted, .. }) = self.take_sent(op) {
+            let round_trip_ms = view.members.round_trip_ms(from);
+            self.records_in_transit.completed(self.moved, round_trip_ms, 1);
+            self.bytes_in_transit.completed(self.moved, round_trip_ms, bytes);
             self.delivered += 1;
             cx.counters.hints_rerouted += u64::from(is_rerouted);
             self.forget(cx, view, row, hash);

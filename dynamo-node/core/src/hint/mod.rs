@@ -222,7 +222,12 @@ impl Hints {
         let now = cx.now.monotonic;
         let retry_after_ms = cx.config.retry_after_ms;
         let is_stuck = |owner: NodeId, handoff: &Handoff| {
-            now >= handoff.moved.plus_ms(self.backoff.wait_ms(owner, handoff.bytes_sent, cx.config))
+            now >= handoff.moved.plus_ms(self.backoff.wait_ms(
+                view,
+                owner,
+                handoff.bytes_sent as u64,
+                cx.config,
+            ))
         };
         let stuck = self.handoffs.iter().filter(|(owner, handoff)| is_stuck(**owner, handoff));
         for owner in stuck.map(|(&owner, _)| owner).collect::<Vec<_>>() {
@@ -302,7 +307,7 @@ impl Hints {
                 // Something may have come behind the cursor meanwhile.
                 self.look(cx);
             }
-        } else if handoff.has_space(cx.config) {
+        } else if handoff.has_space(cx) {
             handoff.read_on(cx);
         }
     }

@@ -8,8 +8,10 @@ use shared::error::Failure;
 use shared::key::Key;
 use shared::quorum::Quorum;
 use shared::token::{PartitionId, Partitions};
+use shared::wire::admin::{Admin, Commit, Done};
 use shared::wire::client::{Got, Listing};
 use shared::wire::cluster::Program;
+use shared::wire::control::Command;
 use shared::wire::rpc::{Answer, Verb};
 use shared::wire::scan::{Digest, RecordScan, Scan};
 
@@ -226,6 +228,30 @@ fn records_equal_quorum_gets_even_if_the_coordinator_is_stale() {
             assert_eq!(Got { replicas: got.replicas, ..scanned }, got, "{key}");
         }
     }
+}
+
+#[test]
+fn a_scan_by_majority_follows_the_replication_factor() {
+    let mut fixture = Fixture::of(5);
+    let mut scan = RecordScan::new(vec![fixture.bucket()]);
+    // A majority of the old factor.
+    (scan.r, scan.majority) = (Some(2), true);
+    fixture.command(Command::StageReplicas { changes: Vec::new(), replicas: 5 }).unwrap();
+    let commit = Commit { plan: fixture.plan(1).id, insist: false, without_majority: None };
+    let Ok(Done::Committed { operation, .. }) = fixture.admin(1, Admin::Commit(commit)) else {
+        panic!("refused")
+    };
+    fixture.wait(1, operation);
+
+    (1..=2).for_each(|node| (3..=5).for_each(|other| fixture.split(node, other)));
+    fixture.pass(8_000);
+    let keys = write(&mut fixture, 3, "new");
+    let result = fixture.ask_within(4_000, 1, None, Verb::Records(scan.clone()));
+    assert!(matches!(result, Err(Failure::QuorumNotMet { needed: 3, reached: 2, .. })), "{result:?}");
+    let Ok(Answer::Records(page)) = fixture.ask_within(4_000, 3, None, Verb::Records(scan)) else {
+        panic!("no page")
+    };
+    assert_eq!(page.records.iter().map(|record| record.key.to_string()).collect::<Keys>(), keys);
 }
 
 #[test]

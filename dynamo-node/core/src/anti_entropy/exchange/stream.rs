@@ -37,6 +37,7 @@ impl Exchange {
     /// The memory that is set aside for its records once they are requested.
     pub(in crate::anti_entropy) fn page_bytes(&self) -> usize {
         match self.stage {
+            ExchangeState::Page { state: PageState::Listing, .. } => 0,
             ExchangeState::Page { bytes, .. } => bytes,
             // A fetch has no exact bound. This keeps it to four at once.
             ExchangeState::Held { .. } | ExchangeState::Records { .. } if self.purpose.is_transfer() => {
@@ -125,6 +126,7 @@ impl Exchange {
         view: View<'_>,
         next: Option<NextPage>,
     ) -> Vec<Compared> {
+        self.completed_bytes += self.page_bytes();
         let Some(next) = next else { return self.go_down(cx, view) };
         self.begin_page(cx, next);
         Vec::new()

@@ -12,6 +12,7 @@ use std::collections::BTreeSet;
 
 use shared::error::Failure;
 use shared::id::NodeId;
+use shared::quorum::Quorum;
 use shared::token::{PartitionId, Token};
 use shared::wire::client::KEYS_PAGE_MAX;
 use shared::wire::rpc::{Answer, Verb};
@@ -33,7 +34,13 @@ use round::{Reply, Round};
 const WINDOW_FIRST: usize = 4;
 const WINDOW_GROWTH: usize = 32;
 
-/// How long a round waits for a member that is up and that it can do without.
+/// Where members are far, the first round has so many partitions for each key of the page. Listing them costs less than another round.
+const FAR_WINDOW_PER_KEY: usize = 4;
+
+/// Timers allow for so many round trips to a far member: a long batch may not fit its congestion window.
+const ROUND_TRIPS: u64 = 3;
+
+/// How long a round waits for a near member that is up and that it can do without.
 const STRAGGLER_MS: u64 = 100;
 
 /// A page that has made progress ends after so long, before its client tries another node.
@@ -50,8 +57,6 @@ pub(super) struct Scan {
     round: Round,
     /// The distinct ones of its buckets.
     quorums: Vec<Quorums>,
-    /// So many members may stay unheard without hiding an acknowledged write.
-    spare: usize,
     /// A forwarded `Keys` reads only this node's store. It may come from another scan, which must not start a third.
     is_local: bool,
     /// One owner sends a partition's values, until it turns out to lack one.
@@ -83,12 +88,9 @@ impl Scan {
         let page = Page::new(state.partitions, verb)?;
         legacy::check(cx, view, page.form)?;
         let own = Own { r: page.rest.r, ..Own::default() };
-        let (mut quorums, mut spare) = (Vec::new(), usize::MAX);
+        let mut quorums = Vec::new();
         for &bucket in &page.filter.buckets {
             let of_bucket = Settings::of(state, bucket, own)?.quorums;
-            for quorum in state.factors().map(|n| of_bucket.at(n)) {
-                spare = spare.min(usize::from((quorum.w() - 1).max(quorum.n() - quorum.r())));
-            }
             if !quorums.contains(&of_bucket) {
                 quorums.push(of_bucket);
             }
@@ -102,10 +104,9 @@ impl Scan {
             caller: *caller,
             round: Round::new(op, page.rest.clone(), reader.wall),
             quorums,
-            spare: if page.rest.r == Some(1) || page.form.is_legacy() { usize::MAX } else { spare },
             is_local,
             wants_all_values: false,
-            window: WINDOW_FIRST,
+            window: first_window(view, &page),
             hints: Hints::new(),
             hints_until: (is_local || !has_fallbacks).then_some(page.rest.last),
             unheard: BTreeSet::new(),
@@ -141,7 +142,7 @@ impl Scan {
             _ => {}
         }
         if self.round.is_outdated(view) {
-            self.window = WINDOW_FIRST;
+            self.window = first_window(view, &self.page);
             self.next_round(cx, view);
         } else if now >= self.resend_at {
             self.resend_after_ms = self.resend_after_ms.max(now.since_ms(self.round_began));
@@ -188,7 +189,9 @@ impl Scan {
             Form::Records => self.round.want_values_once(view, cx.me.node),
             _ => {}
         }
-        (self.round_began, self.resend_after_ms) = (cx.now.monotonic, cx.config.forward_after_ms.max(1));
+        self.round_began = cx.now.monotonic;
+        self.resend_after_ms =
+            cx.config.forward_after_ms.max(1) + ROUND_TRIPS * self.round.round_trip_ms(view);
         self.send(cx, view);
     }
 
@@ -241,11 +244,22 @@ impl Scan {
     fn has_heard_enough(&self, cx: &Context<'_>, view: View<'_>) -> bool {
         let is_new = |node: &NodeId| !self.unheard.contains(node);
         let missing = self.unheard.len() + self.round.awaited().filter(is_new).count();
-        let is_late = cx.now.monotonic >= self.round_began.plus_ms(STRAGGLER_MS);
+        let wait_ms = STRAGGLER_MS + ROUND_TRIPS * self.round.round_trip_ms(view);
+        let is_late = cx.now.monotonic >= self.round_began.plus_ms(wait_ms);
         // A client that cannot choose R gets the answer of every member that is up.
         let is_late = is_late && (!self.page.form.is_legacy() || missing <= 1);
-        self.silent(view)
-            .all(|node| missing <= self.spare && (is_late || !is_new(&node) || !view.members.is_up(node)))
+        let is_spare = missing <= self.spare(view);
+        self.silent(view).all(|node| is_spare && (is_late || !is_new(&node) || !view.members.is_up(node)))
+    }
+
+    /// So many members may stay unheard without hiding an acknowledged write.
+    fn spare(&self, view: View<'_>) -> usize {
+        if (self.page.rest.r == Some(1) && !self.page.needs_majority) || self.page.form.is_legacy() {
+            return usize::MAX;
+        }
+        let all = self.quorums.iter().flat_map(|quorums| view.state().factors().map(|n| quorums.at(n)));
+        let spare = all.map(|quorum| (quorum.w() - 1).max(quorum.n() - self.r_of(quorum)));
+        spare.min().map_or(0, usize::from)
     }
 
     fn take_hints(&mut self, view: View<'_>) {
@@ -326,7 +340,11 @@ impl Scan {
 
     /// The highest R of the buckets, for these owners.
     fn r(&self, view: View<'_>, owners: &[NodeId]) -> u8 {
-        self.quorums.iter().map(|quorums| quorums.for_list(view.state(), owners).r()).fold(1, u8::max)
+        self.quorums.iter().map(|quorums| self.r_of(quorums.for_list(view.state(), owners))).fold(1, u8::max)
+    }
+
+    fn r_of(&self, quorum: Quorum) -> u8 {
+        if self.page.needs_majority { quorum.r().max(quorum.n() / 2 + 1) } else { quorum.r() }
     }
 
     /// How many owners a partition's listing rests on, if enough have answered.
@@ -388,6 +406,10 @@ impl Scan {
         cx.answer(self.caller, view.state().version, result);
         Step::Done
     }
+}
+
+fn first_window(view: View<'_>, page: &Page) -> usize {
+    if view.members.farthest_ms() > 0 { FAR_WINDOW_PER_KEY * page.rest.limit as usize } else { WINDOW_FIRST }
 }
 
 fn store_failed(view: View<'_>, node: NodeId, reason: String) -> Failure {

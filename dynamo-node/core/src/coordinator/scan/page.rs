@@ -58,6 +58,8 @@ pub(super) struct Page {
     pub(super) filter: ScanFilter,
     /// The part of the request that is still to be listed. Its `seek` is the last row passed, live or not.
     pub(super) rest: Scan,
+    /// Whether R is raised to a majority of each partition's owners.
+    pub(super) needs_majority: bool,
     /// The partitions that this page may still cover.
     pub(super) ahead: VecDeque<PartitionId>,
     partitions: Partitions,
@@ -81,6 +83,7 @@ impl Page {
             }
             _ => None,
         };
+        let needs_majority = matches!(&verb, Verb::Records(asked) | Verb::Digests(asked) if asked.majority);
         let (form, (mut rest, mut ahead)) = match verb {
             Verb::Scan(scan) => (Form::Scan, of_range(partitions, scan)),
             Verb::Records(asked) => (Form::Records, of_range(partitions, range_of(&asked)?)),
@@ -104,6 +107,7 @@ impl Page {
             form,
             filter,
             rest,
+            needs_majority,
             ahead,
             partitions,
             rows,

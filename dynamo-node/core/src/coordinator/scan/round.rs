@@ -85,12 +85,18 @@ impl Round {
         }
     }
 
-    /// Plans to get the values of each partition from one owner, preferably this node.
+    /// Plans to get the values of each partition from one owner: this node, or else the nearest.
     pub(super) fn want_values_once(&mut self, view: View<'_>, me: NodeId) {
         for &(partition, _) in &self.window {
             let owners = view.state().placed(partition).readers().iter().copied();
-            let cost =
-                |&node: &NodeId| (node != me, !self.value_sources.contains(&node), !view.members.is_up(node));
+            let cost = |&node: &NodeId| {
+                (
+                    node != me,
+                    !view.members.is_up(node),
+                    view.members.round_trip_ms(node),
+                    !self.value_sources.contains(&node),
+                )
+            };
             let source = owners.min_by_key(cost);
             self.value_sources.extend(source);
         }
@@ -149,6 +155,12 @@ impl Round {
     /// The members that have not answered, down or not.
     pub(super) fn awaited(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.awaited.keys().copied()
+    }
+
+    /// The round-trip time to the farthest of them that may still answer.
+    pub(super) fn round_trip_ms(&self, view: View<'_>) -> u64 {
+        let silent = self.awaited().filter(|&node| view.members.is_not_down(node));
+        silent.map(|node| view.members.round_trip_ms(node)).max().unwrap_or(0)
     }
 
     /// The range that every answer covers.
