@@ -11,15 +11,17 @@ use std::sync::Arc;
 use shared::id::BucketId;
 use shared::token::PartitionId;
 use shared::wire::scan::Digest;
+use tokio::sync::Semaphore;
 
 use super::delta::{Delta, Unchanged};
 use super::folder::{Folder, Roots, Slice};
-use super::source::{Source, read_quorum};
+use super::source::Source;
 use super::throttle::Throttle;
 use crate::prelude::*;
 
-/// The most buckets in one pass. Each may have a file open.
+/// The most buckets in one pass, and in all passes at a time. Each may have a file open.
 const BUCKETS_MAX: usize = 48;
+const FILES_MAX: usize = 384;
 
 type Deltas = BTreeMap<BucketId, Delta>;
 
@@ -46,6 +48,9 @@ pub(super) struct Copier<'a> {
     /// The last backup of the same scope: its slices by bucket id, and its roots.
     pub(super) base: HashMap<String, Vec<Slice>>,
     pub(super) base_roots: Roots,
+    /// How many slices are read at once, and a permit for each. Others may wait for digests meanwhile.
+    pub(super) readers: usize,
+    pub(super) permits: Semaphore,
     pub(super) throttle: RefCell<Throttle>,
     pub(super) output: RefCell<&'a mut Output>,
 }
@@ -67,21 +72,18 @@ impl Copier<'_> {
         let unchanged =
             Unchanged { ring: map.partitions, partitions: same.iter().copied().collect(), is_all };
 
-        let mut by_quorum = BTreeMap::<_, Vec<_>>::new();
-        for (&id, bucket) in task.buckets.iter().filter_map(|id| map.buckets.get_key_value(id)) {
-            by_quorum.entry(read_quorum(map, bucket)).or_default().push((id, bucket.name.clone()));
-        }
+        let named = task.buckets.iter().filter_map(|id| Some((*id, map.buckets.get(id)?.name.clone())));
         let (mut copied, mut has_read) = (Copied::default(), !changed.is_empty());
-        for (r, buckets) in by_quorum {
-            for buckets in buckets.chunks(BUCKETS_MAX) {
-                let deltas = self.open(task.index, buckets, unchanged.clone()).await?;
-                has_read |= deltas.values().any(|delta| !delta.skips_unchanged);
-                let deltas = self.read(deltas, &changed, r, |_| true).await?;
-                let deltas = self.read(deltas, &same, r, |delta| !delta.skips_unchanged).await?;
-                let finished = deltas.into_iter().map(|(id, delta)| Ok((id.to_string(), delta.finish()?)));
-                copied.slices.extend(self.blocking(|| finished.collect::<io::Result<Vec<_>>>()).await?);
-            }
+        let permit = self.permits.acquire().await;
+        for buckets in named.collect::<Vec<_>>().chunks((FILES_MAX / self.readers).clamp(1, BUCKETS_MAX)) {
+            let deltas = self.open(task.index, buckets, unchanged.clone()).await?;
+            has_read |= deltas.values().any(|delta| !delta.skips_unchanged);
+            let deltas = self.read(deltas, &changed, |_| true).await?;
+            let deltas = self.read(deltas, &same, |delta| !delta.skips_unchanged).await?;
+            let finished = deltas.into_iter().map(|(id, delta)| Ok((id.to_string(), delta.finish()?)));
+            copied.slices.extend(self.blocking(|| finished.collect::<io::Result<Vec<_>>>()).await?);
         }
+        drop(permit);
 
         let mut stable = before;
         if has_read && !stable.is_empty() {
@@ -122,12 +124,11 @@ impl Copier<'_> {
         &self,
         mut deltas: Deltas,
         partitions: &[PartitionId],
-        r: u8,
         wants: fn(&Delta) -> bool,
     ) -> Result<Deltas, Stop> {
         let buckets: Vec<_> = deltas.iter().filter(|(_, delta)| wants(delta)).map(|(&id, _)| id).collect();
         for run in partitions.chunk_by(|left, right| left.0 + 1 == right.0) {
-            let Some(mut pages) = self.source.pages(&buckets, run, r) else { continue };
+            let Some(mut pages) = self.source.pages(&buckets, run) else { continue };
             while let Some(records) = pages.next().await? {
                 let keys = records.len() as u64;
                 let write = move || {

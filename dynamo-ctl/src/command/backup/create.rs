@@ -8,6 +8,7 @@ use futures_util::{StreamExt, stream};
 use shared::id::BucketId;
 use shared::token::PartitionId;
 use shared::wire::options::BucketOptions;
+use tokio::sync::Semaphore;
 
 use super::announce::announce;
 use super::copier::{Copied, Copier, Task};
@@ -21,6 +22,9 @@ use crate::prelude::*;
 
 const SLICES: u32 = 64;
 
+/// A slice waits for digests, records, and digests again. Across distant zones all three take as long, and overlap.
+const STAGES: usize = 3;
+
 /// An interrupted backup that has rested for longer is begun anew: its first slices would be too old.
 const RESUME_WITHIN_MS: u64 = 6 * 3_600_000;
 
@@ -32,8 +36,8 @@ const RESUME_WITHIN_MS: u64 = 6 * 3_600_000;
 ///
 /// A backup is listed only once it is complete. To resume an interrupted backup, run the same command within
 /// six hours; keys already copied are not read again. A bucket deleted during the backup is skipped, or fails
-/// the backup if --bucket names it. The command needs memory for 1/16 of the keys, without values. The files
-/// are not encrypted.
+/// the backup if --bucket names it. The command needs memory for 1/16 of the keys, without values, or 1/4
+/// across distant zones. The files are not encrypted.
 ///
 /// The nodes record each completed backup in their audit logs and metrics.
 #[derive(Debug, Args)]
@@ -102,19 +106,23 @@ impl Verb for BackupCreate {
         let slices: Vec<&[PartitionId]> =
             all.chunks(map.partitions.count().div_ceil(SLICES) as usize).collect();
         app.if_interrupted = Some("the backup is incomplete; run the same command to resume".to_owned());
-        let window = self.limits.read_window();
+        let round_trip = client.farthest_rtt();
+        let window = self.limits.read_window(round_trip);
+        let stages = if round_trip.is_zero() { 1 } else { STAGES };
         let copier = Copier {
             folder: Arc::clone(&folder),
             source: Source { client: &client, map: &map, page_keys: window.keys, retry_for: self.retry_for },
             node: node.map(|node| node.node),
             base: base.into_iter().map(|bucket| (bucket.id, bucket.slices)).collect(),
             base_roots,
+            readers: window.requests,
+            permits: Semaphore::new(window.requests),
             throttle: RefCell::new(Throttle::new("backup", &self.limits, &app.output)),
             output: RefCell::new(&mut app.output),
         };
         let mut results = stream::iter(tasks(&manifest, &map, &slices))
             .map(|task| copier.copy(task))
-            .buffered(window.requests);
+            .buffered(window.requests * stages);
         loop {
             copier.throttle.borrow_mut().level.parts =
                 Some((manifest.slices().count() as u64, (manifest.buckets.len() * slices.len()) as u64));

@@ -19,7 +19,6 @@ use crate::command::import::writes::Purpose;
 use crate::command::place::linearizable_buckets;
 use crate::consent::agreed;
 use crate::dump::line::{self, Line};
-use crate::dump::window::DEFAULT_CONCURRENCY;
 use crate::prelude::*;
 
 /// After so many keys have failed, the cause is not theirs.
@@ -167,7 +166,6 @@ impl Verb for Restore {
             let mut destination = Destination::new(&members, &client, name, saved);
             destination.prepare(app, !self.dry_run && how.absent != Absent::Left).await?;
             how.linearizable.clone_from(&linearizable);
-            how.get.r = destination.current().map(|bucket| read_quorum(&map, &bucket));
             let row = run.bucket(app, saved, &mut destination, &how).await;
             if may_write(&how) {
                 destination.reset_limits(app).await?;
@@ -249,8 +247,7 @@ impl Run<'_> {
         how: &ImportOptions,
     ) -> Result<RestoreRow, Stop> {
         let mut row = RestoreRow { bucket: destination.name().to_string(), ..RestoreRow::default() };
-        let concurrency = self.restore.limits.concurrency.unwrap_or(DEFAULT_CONCURRENCY);
-        let mut batches = Batches::new(self.client.clone(), how.clone(), concurrency);
+        let mut batches = Batches::new(self.client.clone(), how.clone(), self.restore.limits.concurrency);
         let sent = self.send(app, saved, destination, how, &mut batches, &mut row).await;
         // Writes in flight end before the bucket's limits are reset, even after an error.
         batches.flush();
@@ -286,6 +283,9 @@ impl Run<'_> {
                     destination.admit(app, &record.siblings).await;
                 }
                 let (line, bucket) = (self.throttle.level.records, destination.name().clone());
+                // The replication factor may change during a restore.
+                let map = self.client.map();
+                batches.read_with(map.bucket_named(&bucket).map(|(_, settings)| read_quorum(&map, settings)));
                 match (is_not_made, how.absent) {
                     (true, Absent::Left) => row.deleted_since += 1,
                     (true, _) => row.restored += 1,

@@ -17,6 +17,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Digests only save work, so they are not worth a long wait.
 const DIGEST_TIMEOUT: Duration = Duration::from_secs(2);
+const DIGEST_ROUND_TRIPS: u32 = 8;
 
 /// At least a majority: a bucket may trade freshness for speed, but its backup and restore do not.
 pub(super) fn read_quorum(map: &ClusterMap, bucket: &Bucket) -> u8 {
@@ -34,13 +35,14 @@ pub(super) struct Source<'a> {
 
 impl Source<'_> {
     /// A scan from the first to the last of these partitions; `None` if there is nothing to read.
-    fn scan(&self, buckets: &[BucketId], partitions: &[PartitionId], r: u8) -> Option<RecordScan> {
+    fn scan(&self, buckets: &[BucketId], partitions: &[PartitionId]) -> Option<RecordScan> {
         let mut scan = RecordScan::new(buckets.to_vec()).over(
             self.map.partitions,
             *partitions.first()?,
             *partitions.last()?,
         );
-        scan.r = Some(r);
+        // A number would go stale if the replication factor changed during the backup.
+        scan.majority = true;
         self.drop_deleted(&mut scan);
         (!scan.buckets.is_empty()).then_some(scan)
     }
@@ -58,16 +60,17 @@ impl Source<'_> {
         buckets: &[BucketId],
         partitions: &[PartitionId],
     ) -> BTreeMap<PartitionId, Digest> {
-        let Some(scan) = self.scan(buckets, partitions, self.map.quorum.n() / 2 + 1) else {
+        let Some(scan) = self.scan(buckets, partitions) else {
             return BTreeMap::new();
         };
-        let digests = self.client.digests(scan, Some(DIGEST_TIMEOUT)).await.unwrap_or_default();
+        let timeout = DIGEST_TIMEOUT + DIGEST_ROUND_TRIPS * self.client.farthest_rtt();
+        let digests = self.client.digests(scan, Some(timeout)).await.unwrap_or_default();
         digests.into_iter().map(|digest| (digest.partition, digest)).collect()
     }
 
     /// The records of adjacent partitions; `None` if there is nothing to read.
-    pub(super) fn pages(&self, buckets: &[BucketId], partitions: &[PartitionId], r: u8) -> Option<Pages<'_>> {
-        let mut scan = self.scan(buckets, partitions, r)?;
+    pub(super) fn pages(&self, buckets: &[BucketId], partitions: &[PartitionId]) -> Option<Pages<'_>> {
+        let mut scan = self.scan(buckets, partitions)?;
         scan.limit = self.page_keys.into();
         Some(Pages { source: self, cursor: self.client.records(scan.clone(), &GetOptions::default()), scan })
     }
@@ -113,7 +116,9 @@ impl Pages<'_> {
     fn failed(&self, error: ClientError) -> Problem {
         let problem = Problem::from(error);
         let (cause, partition) = (problem.why().to_owned(), self.source.map.partitions.of(self.scan.first));
-        let replicas = count(self.scan.r.unwrap_or_default().into(), "replica");
+        let map = self.source.client.map();
+        let quorums = self.scan.buckets.iter().filter_map(|id| Some(read_quorum(&map, map.buckets.get(id)?)));
+        let replicas = count(quorums.max().unwrap_or(map.quorum.r()).into(), "replica");
         Problem { error: format!("cannot read partition {partition} from {replicas}"), ..problem }
             .because(cause)
             .try_this("no backup was created; check `dynamo-ctl health`, then run the same command to resume")

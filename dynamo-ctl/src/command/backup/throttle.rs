@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use crate::dump::flow::{Level, Meter};
 use crate::dump::pace::{self, Pace};
-use crate::dump::window::{DEFAULT_CONCURRENCY, Window};
+use crate::dump::window::Window;
 use crate::prelude::*;
 use crate::progress::{Display, Mode};
 
@@ -17,7 +17,7 @@ pub(crate) struct Limits {
     /// Maximum bytes per second, such as 10MiB/s.
     #[arg(long, value_name = "RATE", value_parser = pace::rate_of_bytes)]
     rate_bytes: Option<f64>,
-    /// Maximum keys in flight [default: 128].
+    /// Maximum keys in flight [default: 128; up to 2048 across distant zones].
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(1..=4096))]
     pub(crate) concurrency: Option<u16>,
     /// Progress display on standard error; `auto` shows progress only on a terminal.
@@ -26,11 +26,11 @@ pub(crate) struct Limits {
 }
 
 impl Limits {
-    /// The pages that a backup has in flight.
-    pub(crate) fn read_window(&self) -> Window {
+    /// The pages that a backup has in flight, with this round-trip time between the zones.
+    pub(crate) fn read_window(&self, round_trip: Duration) -> Window {
         // The size of a line is not known yet. A wrong guess only makes the rate less even.
         let rate = self.rate.into_iter().chain(self.rate_bytes.map(|bytes| bytes / 1024.0)).reduce(f64::min);
-        Window::new(self.concurrency.unwrap_or(DEFAULT_CONCURRENCY), rate)
+        Window::new(self.concurrency, rate, round_trip)
     }
 }
 

@@ -20,6 +20,7 @@ use tokio::time::sleep_until;
 use crate::dump::line::{self, RecordOut};
 use crate::dump::pace::Pace;
 use crate::dump::sibling::SiblingOut;
+use crate::dump::window::Window;
 
 /// Something to read.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -56,7 +57,7 @@ pub(super) struct Reader {
     pub(super) map: Arc<ClusterMap>,
     pub(super) options: GetOptions,
     pub(super) prefix: Bytes,
-    pub(super) page_keys: u16,
+    pub(super) window: Window,
     pub(super) pace: Option<SharedPace>,
 }
 
@@ -106,7 +107,7 @@ pub(super) async fn work(
 
 impl Reader {
     async fn keys(&self, keys: &[(Name, Key)], sink: &mpsc::Sender<Events>) -> Result<(), Closed> {
-        for keys in keys.chunks(self.page_keys.into()) {
+        for keys in keys.chunks(self.window.keys.into()) {
             self.wait(keys.len()).await;
             let read = keys.iter().cloned().zip(self.client.get_any_batch(keys, &self.options).await);
             let events = read.map(|((bucket, key), got)| self.event(bucket, None, key, got)).collect();
@@ -124,7 +125,7 @@ impl Reader {
         let (first, last) = (PartitionId(partitions.start), PartitionId(partitions.end - 1));
         let scan_of = |buckets| {
             let mut scan = RecordScan::new(buckets).over(self.map.partitions, first, last);
-            (scan.prefix, scan.limit) = (self.prefix.to_vec(), self.page_keys.into());
+            (scan.prefix, scan.limit) = (self.prefix.to_vec(), self.window.keys.into());
             if let Some((key, &bucket)) = after.zip(scan.buckets.first()) {
                 scan.first = Token(Token::of(bucket, key).0.saturating_add(1)).clamp(scan.first, scan.last);
             }

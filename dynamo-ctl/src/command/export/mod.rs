@@ -19,7 +19,7 @@ use crate::app::Origin;
 use crate::command::place::{Place, ReadArgs, unknown_bucket};
 use crate::dump::flow::Meter;
 use crate::dump::line::Header;
-use crate::dump::window::{DEFAULT_CONCURRENCY, Window};
+use crate::dump::window::Window;
 use crate::dump::{checkpoint, pace};
 use crate::output::{Format, Shape};
 use crate::prelude::*;
@@ -77,9 +77,9 @@ pub(super) struct Export {
     /// Maximum keys per second, such as 500/s.
     #[arg(long, value_name = "RATE", value_parser = pace::rate)]
     rate: Option<f64>,
-    /// Maximum keys in flight.
-    #[arg(long, value_name = "COUNT", default_value_t = DEFAULT_CONCURRENCY, value_parser = clap::value_parser!(u16).range(1..=4096))]
-    concurrency: u16,
+    /// Maximum keys in flight [default: 128; up to 2048 across distant zones].
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(1..=4096))]
+    concurrency: Option<u16>,
     /// Progress display on standard error; `auto` shows progress only on a terminal.
     #[arg(long, value_name = "HOW", default_value = "auto")]
     progress: Mode,
@@ -112,12 +112,13 @@ impl Verb for Export {
         let jobs = reached.jobs(map.partitions.count());
         let counters = Arc::new(Counters::of(&reached, &jobs));
         let sink = Sink::open(reached, self.resume.clone(), app.output.is_terminal, Arc::clone(&counters))?;
+        let window = Window::new(self.concurrency, self.rate, client.farthest_rtt());
         let reader = Reader {
             client,
             map,
             options: self.read.options(app),
             prefix: self.prefix()?,
-            page_keys: self.window().keys,
+            window,
             pace: self.rate.map(|rate| job::SharedPace::new(Some(rate))),
         };
         app.interrupt.handle();
@@ -127,10 +128,6 @@ impl Verb for Export {
 }
 
 impl Export {
-    fn window(&self) -> Window {
-        Window::new(self.concurrency, self.rate)
-    }
-
     /// The keys asked for, as bytes.
     fn prefix(&self) -> Result<bytes::Bytes, Problem> {
         let decoded = self.place.key_encoding.decode(&self.prefix);
@@ -210,7 +207,7 @@ impl Export {
         let mut workers = JoinSet::new();
         let queue = Arc::new(std::sync::Mutex::new(jobs.into_iter().collect()));
         let reader = Arc::new(reader);
-        for _ in 0..self.window().requests {
+        for _ in 0..reader.window.requests {
             workers.spawn(job::work(Arc::clone(&reader), Arc::clone(&queue), sender.clone()));
         }
         drop(sender);

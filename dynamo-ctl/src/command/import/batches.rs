@@ -7,7 +7,7 @@ use dynamo_client::Client;
 use tokio::task::JoinSet;
 
 use super::apply::{ImportOptions, LineResult, Work, apply};
-use crate::dump::window::Window;
+use crate::dump::window::{Window, keys_in_flight};
 use crate::prelude::*;
 
 /// A batch ends with the line that reaches so many bytes.
@@ -24,6 +24,7 @@ pub(crate) struct Batches {
     client: Client,
     how: ImportOptions,
     concurrency: u16,
+    batch_lines: u16,
     open: Vec<Work>,
     open_bytes: u64,
     due: Option<Instant>,
@@ -33,11 +34,13 @@ pub(crate) struct Batches {
 }
 
 impl Batches {
-    pub(crate) fn new(client: Client, how: ImportOptions, concurrency: u16) -> Self {
+    pub(crate) fn new(client: Client, how: ImportOptions, concurrency: Option<u16>) -> Self {
+        let round_trip = client.farthest_rtt();
         Self {
             client,
             how,
-            concurrency,
+            concurrency: keys_in_flight(concurrency, round_trip),
+            batch_lines: Window::new(concurrency, None, round_trip).keys,
             open: Vec::new(),
             open_bytes: 0,
             due: None,
@@ -45,6 +48,11 @@ impl Batches {
             lines: 0,
             bytes: 0,
         }
+    }
+
+    /// Sets the R of the batches that start from now on.
+    pub(crate) fn read_with(&mut self, r: Option<u8>) {
+        self.how.get.r = r;
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -67,7 +75,7 @@ impl Batches {
         self.open.push(work);
         let now = Instant::now();
         if now >= *self.due.get_or_insert(now + LINGER)
-            || self.open.len() >= Window::new(self.concurrency, None).keys.into()
+            || self.open.len() >= self.batch_lines.into()
             || self.open_bytes >= BATCH_BYTES
         {
             self.flush();

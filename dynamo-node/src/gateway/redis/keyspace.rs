@@ -22,6 +22,9 @@ use crate::gateway::listing::Walk;
 /// A cursor is the leading bits of the last key's token, plus one. Any node can go on from it, and JavaScript holds it exactly.
 const CURSOR_BITS: u32 = 52;
 
+/// The least `COUNT` across distant zones, where each `SCAN` takes two round trips. Redis treats it as a hint too.
+const FAR_COUNT_MIN: u32 = 250;
+
 /// Matching takes the product of the lengths of pattern and key.
 const PATTERN_BYTES_MAX: usize = 512;
 
@@ -139,6 +142,7 @@ pub(super) fn parse_scan(words: &[Bytes]) -> Result<ScanArguments<'_>, Error> {
 
 pub(super) async fn scan(database: &Database, words: &[Bytes]) -> Outcome {
     let ScanArguments { cursor, wanted, count, type_name } = parse_scan(words)?;
+    let count = if database.backend.has_far_members() { count.max(FAR_COUNT_MIN) } else { count };
     let (next, mut keys) = page(database, cursor, count).await?;
     keys.retain(|key| matches(wanted, key.as_bytes()));
     if let Some(name) = type_name {

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 use crate::client::{Client, strange};
 use crate::error::{ClientError, Trouble};
 use crate::request::call::{Completed, failed};
-use crate::request::route::{self, Candidate};
+use crate::request::route::Candidate;
 
 /// How long what one page has learned about the cluster applies to later ones.
 const REMEMBERED_FOR: Duration = Duration::from_secs(10);
@@ -118,7 +118,7 @@ impl Client {
     pub(super) fn coordinators(&self, first: Token) -> Result<Vec<Candidate>, ClientError> {
         let map = self.map();
         let partition = map.partitions.of(first);
-        let mut nodes = self.worth_asking(route::owners_and_others(&map, partition), partition)?;
+        let mut nodes = self.worth_asking(self.candidates(&map, partition), partition)?;
         // Any node can coordinate, so an expected failure need not wait for those that were unreachable.
         let is_healthy = |node: &Candidate| !self.dispatcher().detector.suspects(node.address);
         if self.dispatcher().scans.outage.holds() && nodes.iter().any(is_healthy) {

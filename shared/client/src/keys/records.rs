@@ -72,11 +72,21 @@ impl RecordCursor {
         (self.scan.limit as usize).clamp(1, FALLBACK_REQUESTS_MAX)
     }
 
+    /// The R of requests that cannot ask for a majority, by the latest map.
+    fn r_of(&self, bucket: BucketId) -> Option<u8> {
+        if !self.scan.majority {
+            return self.scan.r;
+        }
+        let map = self.client.map();
+        let r = self.scan.r.or_else(|| map.buckets.get(&bucket)?.r).unwrap_or(map.quorum.r());
+        Some(r.max(map.quorum.n() / 2 + 1))
+    }
+
     async fn get(&self, record: &ScannedRecord) -> Result<Got, ClientError> {
         let get = Get {
             bucket: record.bucket,
             key: record.key.clone(),
-            r: self.scan.r,
+            r: self.r_of(record.bucket),
             strict: self.options.strict,
         };
         let deadline = self.client.deadline(self.options.timeout);
@@ -124,7 +134,7 @@ impl RecordCursor {
 
     async fn list(&self, bucket: BucketId, last: Token) -> Result<Vec<ScannedRecord>, ClientError> {
         let mut scan = Scan::new(bucket);
-        (scan.first, scan.last, scan.r) = (self.scan.first, last, self.scan.r);
+        (scan.first, scan.last, scan.r) = (self.scan.first, last, self.r_of(bucket));
         let (mut next, mut records) = (Some(scan), Vec::new());
         while let Some(scan) = next {
             let page = self.client.scan_page(&scan, self.options.timeout).await?;
