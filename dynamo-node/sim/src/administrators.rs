@@ -186,12 +186,8 @@ impl Administrators {
                 let stays = plan.shares.iter().filter(|share| share.weight_after > 0);
                 let is_lost = |node| world.position_of(node).is_none_or(|at| world.machine(at).is_destroyed);
                 let healthy = stays.filter(|share| !is_lost(share.node)).count();
-                let replicas: u32 = plan.shares.iter().map(|share| share.replicas_after).sum();
-                let n = (replicas / world.setup.partitions) as usize;
                 self.done(world, number);
-                if healthy
-                    < if world.setup.changes_replicas() { n } else { usize::from(world.setup.quorum.n()) }
-                {
+                if healthy < replication::planned_factor(world, plan) {
                     // What was staged by several would leave too few: nobody insists on that here.
                     self.start_over(number);
                 }

@@ -3,6 +3,7 @@
 //! Most mutants alter the core's inputs or effects, so the core needs no switch for them.
 
 mod consensus;
+mod distance;
 mod exposure;
 mod flaws;
 mod messages;
@@ -61,6 +62,8 @@ pub enum Mutant {
     DamageIsAbsence,
     /// 4.5: the first of the answers is the answer.
     RepliesNotMerged,
+    /// P10: the digest of a far replica counts though the coordinator lacks its record.
+    DigestTrusted,
     /// M4: a node does not hear of its own later starts.
     BootsForgotten,
     /// M5: a former member is not told that it is none any more.
@@ -183,6 +186,7 @@ impl Mutant {
         (Self::BufferedSaidToBeSynced, "buffered-said-to-be-synced", &[Check::Survival]),
         (Self::DamageIsAbsence, "damage-is-absence", &[Check::Survival]),
         (Self::RepliesNotMerged, "replies-not-merged", &[Check::QuorumRead]),
+        (Self::DigestTrusted, "digest-trusted", &[Check::QuorumRead]),
         (Self::BootsForgotten, "boots-forgotten", &[Check::BootsGrow]),
         (Self::LeftUnsaid, "left-unsaid", &[Check::StaysOut]),
         (Self::IgnoresAccepted, "ignores-accepted", &[Check::OneRing]),

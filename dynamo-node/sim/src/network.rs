@@ -78,6 +78,8 @@ pub enum What {
     },
     /// It never arrives, and no link lasts.
     Cut,
+    /// The same for requests between clients and nodes. It does nothing to messages.
+    CutClients,
     /// It is held back until this time of the world, in microseconds, and then arrives.
     Clog {
         /// When it is let go.
@@ -143,12 +145,9 @@ impl Network {
         self.concerning(from, to).any(|rule| rule.what == What::Cut)
     }
 
-    /// Whether one rule cuts all of these machines off from another, as it does with the clients among them.
-    pub(crate) fn separates(&self, side: Side, machine: usize) -> bool {
-        let cut = Rule { from: side, to: side.others(), what: What::Cut };
-        let reverse = Rule { from: side.others(), to: side, ..cut };
-        let has = |wanted| self.rules.iter().any(|(_, rule)| *rule == wanted);
-        !side.contains(machine) && has(cut) && has(reverse)
+    /// Whether only the clients in a machine's own zone reach it.
+    pub(crate) fn is_isolated(&self, machine: usize) -> bool {
+        self.rules.iter().any(|(_, rule)| rule.what == What::CutClients && rule.from.contains(machine))
     }
 
     /// What becomes of a message that is sent now.
@@ -171,7 +170,7 @@ impl Network {
                 }
                 What::Clog { until_us } => start_us = start_us.max(until_us),
                 What::Cut => return Fate::Lost,
-                What::Lose { .. } => {}
+                What::Lose { .. } | What::CutClients => {}
             }
         }
         if let Some(by_us) = straggles_by_us {

@@ -43,6 +43,7 @@ pub const WANTED: &[&str] = &[
     "expired sibling let go",
     "expired value reaped",
     "expiry of a typed record stored by a purge",
+    "far replica sent a digest",
     "forged context refused",
     "forwarded update doubled",
     "hint delivered and forgotten",

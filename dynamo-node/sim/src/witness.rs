@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use dynamo_core::input::Input;
-use dynamo_core::message::{Body, Compare, Envelope, Reap};
+use dynamo_core::message::{Body, Compare, Envelope, Held, Reap};
 use dynamo_core::state::consensus::Consensus;
 use dynamo_core::store::{Effected, HintBody, LaneOp, OpKind, Ticket};
 use dynamo_core::version::Dot;
@@ -111,6 +111,7 @@ impl Witness {
                 sometimes.add("record streamed", reply.page.records.len() as u64);
                 sometimes.add("stream took another page", u64::from(reply.page.next.is_some()));
             }
+            Body::Holding { held: Held::Digest(_), .. } => sometimes.count("far replica sent a digest"),
             Body::NotStored { .. } => sometimes.count("replica refused"),
             Body::Misplaced { .. } => sometimes.count("misplaced request refused"),
             Body::Reap(Reap::Stand { epochs, .. })

@@ -1,10 +1,12 @@
 //! Stories of a ring that moves: who joins, leaves, is lost, comes back, and who may decide about it.
 
+use dynamo_core::message::Body;
 use dynamo_sim::Cluster;
 use dynamo_sim::setup::Setup;
 use dynamo_sim::story::Wish;
 use shared::error::Failure;
 use shared::id::RequestId;
+use shared::quorum::Quorum;
 use shared::wire::admin::{Admin, Commit, Done};
 use shared::wire::operation::OperationState;
 use shared::wire::plan::Change;
@@ -293,4 +295,25 @@ fn joiners_that_are_cut_off_acknowledge_nothing_in_the_place_of_its_owners() {
         let written = t.node(5).write(key, Some("milk"), Wish::default());
         assert!(matches!(written, Err(Failure::QuorumNotMet { .. })), "{key}: {written:?}");
     }
+}
+
+/// The only voter decided its own departure and stopped answering. Its one message about that was lost, so its successor
+/// waited for its vote for ever (seed 530001174).
+#[test]
+fn the_last_voter_leaves_only_once_its_successor_knows() {
+    let quorum = Quorum::majority(1).unwrap();
+    let mut t = Cluster::made_of(Setup { quorum, spares: 1, ..Setup::of(1) });
+    t.node(1).put("cart", "milk");
+    t.hold(|_, _, body| {
+        let Body::Delta(delta) = body else { return false };
+        delta.declared.as_ref().is_some_and(|declared| !declared.state.left.is_empty())
+    });
+    t.change(1, vec![join(2), leave(1)]).unwrap();
+    t.pass(5_000);
+    t.lose_held();
+    t.hold(|_, _, _| false);
+    assert!(t.until(|t| t.members() == [2]));
+    t.settle();
+    assert_eq!(t.node(2).get("cart"), ["milk"]);
+    assert!(matches!(t.node(1).read("cart", &Wish::default()), Err(Failure::Left { .. })));
 }

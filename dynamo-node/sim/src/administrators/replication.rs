@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use dynamo_core::state::ClusterState;
 use shared::id::NodeId;
 use shared::wire::cluster::Phase;
-use shared::wire::plan::Change;
+use shared::wire::plan::{Change, Plan};
 
 use super::{Administrators, Deed, give_up, healthy, lost, waiting};
 use crate::disk::Stop;
@@ -67,6 +67,14 @@ impl Administrators {
         }
         world.alarm(wait_us, Alarm::Administrator(number));
     }
+}
+
+/// The N that a plan leads to. Its own lists are shorter if it has too few members.
+pub(super) fn planned_factor(world: &World, plan: &Plan) -> usize {
+    let state = world.in_force();
+    let wanted = state.replication.staged.as_ref().map_or(state.quorum.n(), |staged| staged.replicas);
+    let replicas: u32 = plan.shares.iter().map(|share| share.replicas_after).sum();
+    usize::from(wanted).max((replicas / state.partitions.count()) as usize)
 }
 
 /// A node that has given up a partition in the running operation.

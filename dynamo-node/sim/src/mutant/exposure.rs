@@ -124,6 +124,7 @@ impl Mutant {
         }
         self.expose_typed(options);
         self.expose_replication(options);
+        self.expose_distance(options);
     }
 
     fn classes(self) -> &'static [Class] {
@@ -164,6 +165,7 @@ impl Mutant {
             | Self::ResetsAtNow
             | Self::ExpiresDuringMerge
             | Self::RepliesNotMerged
+            | Self::DigestTrusted
             | Self::ScansOneReplica
             | Self::ScanOmitsTombstones => &[Class::Loss, Class::Split],
             Self::ReapsOnATimer => &[Class::Split, Class::Kill, Class::Freeze],

@@ -36,6 +36,7 @@ pub(crate) fn sending(mutant: Mutant, envelope: &mut Envelope) {
         {
             progress.stalled = Some("nothing has arrived".to_owned());
         }
+        (Mutant::DigestTrusted, Body::Holding { held: held @ Held::Digest(_), .. }) => *held = Held::Same,
         (Mutant::RepliesNotMerged, Body::Holding { held, .. }) => {
             if matches!(held, Held::Record(_)) {
                 *held = Held::Same;

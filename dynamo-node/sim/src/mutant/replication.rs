@@ -16,6 +16,7 @@ impl Mutant {
         let setup = &mut options.setup;
         (setup.nodes, setup.spares, setup.replication_factors) = (5, 1, vec![3, 5]);
         setup.quorum = Quorum::majority(n).expect("a small N");
-        options.manners.keys = 8;
+        // Later writes and anti-entropy soon hide a missed write.
+        (options.manners.keys, setup.config.repair_interval_ms) = (32, 5_000);
     }
 }

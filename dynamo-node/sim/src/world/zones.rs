@@ -14,17 +14,15 @@ const LAN_ROUND_TRIP_US: u64 = 200;
 
 impl World {
     /// Cuts a zone and its clients off from the others. Returns the rules that do it.
-    pub fn cut_off(&mut self, zone: usize) -> [RuleId; 2] {
+    pub fn cut_off(&mut self, zone: usize) -> [RuleId; 3] {
         self.sometimes.count("zone cut off");
-        let inside = self.side_of(zone);
-        let rules = [(inside, inside.others()), (inside.others(), inside)]
-            .map(|(from, to)| self.network.add(Rule { from, to, what: What::Cut }));
+        let inside = Side::of(self.setup.machines_in(zone));
+        let outside = inside.others();
+        let rules =
+            [(inside, outside, What::Cut), (outside, inside, What::Cut), (inside, outside, What::CutClients)]
+                .map(|(from, to, what)| self.network.add(Rule { from, to, what }));
         self.look_at_links();
         rules
-    }
-
-    pub(crate) fn side_of(&self, zone: usize) -> Side {
-        Side::of(self.setup.machines_in(zone))
     }
 
     /// [`Self::ask`] by a client in a zone.
@@ -36,9 +34,8 @@ impl World {
     ) -> CallId {
         let other = self.setup.zone_of(machine);
         let Some(wan) = self.setup.wan.filter(|_| zone != other) else { return self.ask(machine, question) };
-        if self.network.separates(self.side_of(zone), machine)
-            || self.network.separates(self.side_of(other), zone)
-        {
+        // A zone's number is also the position of its first machine.
+        if self.network.is_isolated(zone) || self.network.is_isolated(machine) {
             return self.next_call();
         }
         self.sometimes.count("client asked a node in another zone");

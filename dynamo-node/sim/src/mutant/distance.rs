@@ -1,0 +1,22 @@
+//! The runs that expose the mutants of reads across zones (rule P10).
+
+use shared::quorum::Quorum;
+
+use super::Mutant;
+use crate::options::Options;
+use crate::wan::Wan;
+
+impl Mutant {
+    /// Spreads the cluster over distant zones, if this mutant needs that.
+    pub(super) fn expose_distance(self, options: &mut Options) {
+        if self != Self::DigestTrusted {
+            return;
+        }
+        let setup = &mut options.setup;
+        (setup.nodes, setup.zones) = (3, 3);
+        setup.wan = Some(Wan { latencies_us: [15_000; 3], bytes_per_second: 125_000_000 });
+        // A coordinator in the zone without a replica has no record to compare with.
+        setup.quorum = Quorum::new(2, 2, 1).expect("no more than N");
+        options.manners.quorums = Some((2, 1));
+    }
+}
