@@ -81,8 +81,8 @@ class Lab:
             child.terminate()
             child.wait()
 
-    def start_cluster(self) -> None:
-        dev = self.spawn("dynamo-node dev --dir cluster --base-port 0", "dev")
+    def start_cluster(self, options: str = "") -> None:
+        dev = self.spawn(f"dynamo-node dev --dir cluster --base-port 0 {options}", "dev")
         wait_for(lambda: dev.poll() is not None or (self.home / "dev").read_text().startswith("ready"))
         if dev.poll() is not None:
             raise RuntimeError(f"the cluster did not start: {(self.home / 'errors').read_text()}")
