@@ -112,7 +112,7 @@ impl Proposals {
         next: ClusterState,
         without: &'static str,
     ) {
-        if self.is_free() {
+        if self.is_free() && cx.now.monotonic >= self.not_before {
             let proposer = Proposer::begin(cx, view.base, Electorate::of(view.state()), above, next);
             self.motion = Some(Motion { proposal: Proposal::Step { without }, tried: None, proposer });
         }
@@ -213,7 +213,14 @@ impl Proposals {
                     state: Arc::unwrap_or_clone(state),
                     secret: view.declared.secret.clone(),
                 });
-                tell_everybody(cx, view, &declared);
+                tell_members(cx, view, &declared);
+                if must_stay_to_tell(view.state(), &declared.state, cx.me.node) {
+                    // The step is proposed again, which finds and sends this version, until a member says that it has it.
+                    self.not_before = cx.now.monotonic.plus_ms(cx.config.gossip_interval_ms);
+                    self.again(cx, proposal, tried);
+                    return None;
+                }
+                tell_former_members(cx, view, &declared.state);
                 match (is_own, proposal, tried) {
                     (true, Proposal::Admin { call, .. }, Some(Tried { done, .. })) => {
                         self.waiting.push(Waiting { call, done, edition });
@@ -305,8 +312,8 @@ impl Proposals {
     }
 }
 
-/// Whoever is not reached now learns it by gossip. Members of either version are told: a joiner knows of it first by this.
-fn tell_everybody(cx: &mut Context<'_>, view: View<'_>, declared: &Arc<Declared>) {
+/// Whoever is not reached now learns it by gossip. A joiner knows of its admission first by this.
+fn tell_members(cx: &mut Context<'_>, view: View<'_>, declared: &Arc<Declared>) {
     let (before, after) = (&view.state().members, &declared.state.members);
     let me = cx.me.node;
     for (&node, member) in after.iter().filter(|(node, _)| **node != me) {
@@ -316,9 +323,19 @@ fn tell_everybody(cx: &mut Context<'_>, view: View<'_>, declared: &Arc<Declared>
         let delta = Delta { declared: Some(Arc::clone(declared)), actors: Vec::new() };
         cx.send(node, Body::Delta(delta));
     }
-    for &node in before.keys().filter(|node| !after.contains_key(node)) {
-        cx.send(node, farewell(&declared.state, node));
+}
+
+fn tell_former_members(cx: &mut Context<'_>, view: View<'_>, next: &ClusterState) {
+    for &node in view.state().members.keys().filter(|node| !next.members.contains_key(node)) {
+        cx.send(node, farewell(next, node));
     }
+}
+
+/// Whether a version that removes this node would be lost with its messages: nodes that have left neither vote nor gossip, and
+/// the voters that stay are too few to decide it again.
+fn must_stay_to_tell(state: &ClusterState, next: &ClusterState, me: NodeId) -> bool {
+    let staying = state.voters().filter(|voter| next.members.contains_key(voter));
+    !next.members.contains_key(&me) && next.lineage == state.lineage && staying.count() < state.majority()
 }
 
 /// The version that is in force, as consensus names it.

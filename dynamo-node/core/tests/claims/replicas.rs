@@ -189,3 +189,27 @@ fn a_replication_factor_that_does_not_suit_the_cluster_is_refused() {
     fixture.admin(1, Admin::Clear { numbers }).unwrap();
     assert!(fixture.plan(1).moves.is_empty());
 }
+
+#[test]
+fn a_change_that_replaces_every_member_ends_though_its_last_version_is_lost_at_first() {
+    for n in [1, 3] {
+        let (mut fixture, old) = (cluster(n.into(), n), u64::from(n));
+        let mut changes = Vec::new();
+        for node in 1..=old {
+            fixture.arrive(old + node);
+            changes
+                .extend([join(old + node), Change::Leave { node: format!("node-{node}").parse().unwrap() }]);
+        }
+        fixture.is_lost = |body| matches!(body, Body::Delta(delta) if delta.declared.as_ref().is_some_and(|it| !it.state.left.is_empty()));
+        let operation = fixture.change(1, &changes);
+        fixture.pass(20_000);
+        fixture.is_lost = |_| false;
+        assert_eq!(fixture.wait(old + 1, operation), OperationState::Done);
+        fixture.pass(5_000);
+        assert_readable(&mut fixture, old + 1);
+        for node in 1..=old {
+            let refused = fixture.put_with(node, "cart", Some("milk"), &How::default());
+            assert!(matches!(refused, Err(Failure::Left { .. })), "{refused:?}");
+        }
+    }
+}
