@@ -18,6 +18,7 @@ fn completions_and_manual_pages_are_fresh() {
         "dynamo.",
         "dynamo-first-cluster",
         "dynamo-operations",
+        "dynamo-sites",
         "dynamo-troubleshooting",
         "dynamo-applications",
         "dynamo-types",

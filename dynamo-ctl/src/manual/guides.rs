@@ -10,6 +10,8 @@ pub const APPLICATIONS: &str = include_str!("../../../shared/docs/applications.m
 pub const TYPES: &str = include_str!("../../../shared/docs/types.md");
 /// The source of `dynamo-operations(7)`.
 pub const OPERATIONS: &str = include_str!("../../../shared/docs/operations.md");
+/// The source of `dynamo-sites(7)`.
+pub const SITES: &str = include_str!("../../../shared/docs/sites.md");
 /// The source of `dynamo-backup(7)`.
 pub const BACKUP: &str = include_str!("../../../shared/docs/backup.md");
 /// The source of `dynamo-authority(7)`.
@@ -58,6 +60,13 @@ const GUIDES: &[Guide] = &[
         file: "operations.md",
         text: OPERATIONS,
         see_also: "`dynamo-ctl-doctor`(1), `dynamo-ctl-metrics`(1), `dynamo-node.toml`(5)",
+    },
+    Guide {
+        name: "dynamo-sites",
+        summary: "run one cluster across several data centres",
+        file: "sites.md",
+        text: SITES,
+        see_also: "`dynamo-node-dev`(1), `dynamo-ctl-health`(1), `dynamo-ctl-node-drain`(1)",
     },
     Guide {
         name: "dynamo-troubleshooting",

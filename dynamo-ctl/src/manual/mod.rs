@@ -13,7 +13,7 @@ use dynamo_handouts::{Manual, Page, Section, Shell};
 
 use crate::exit;
 
-pub use self::guides::{APPLICATIONS, AUTHORITY, BACKUP, FIRST_CLUSTER, OPERATIONS, TYPES};
+pub use self::guides::{APPLICATIONS, AUTHORITY, BACKUP, FIRST_CLUSTER, OPERATIONS, SITES, TYPES};
 pub use self::recipes::RECIPES;
 
 /// The name of this program.
@@ -89,6 +89,7 @@ fn sections(page: &str) -> Vec<Section> {
             "dynamo-applications(7)",
             "dynamo-types(7)",
             "dynamo-operations(7)",
+            "dynamo-sites(7)",
             "dynamo-troubleshooting(7)",
             "dynamo-backup(7)",
             "dynamo-upgrade(7)",

@@ -36,6 +36,7 @@ mod saved;
 mod script;
 mod shapes;
 mod site;
+mod sites_manual;
 mod space;
 mod surroundings;
 mod types;
