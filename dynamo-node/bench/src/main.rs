@@ -14,6 +14,7 @@
 //! | `load` | a closed loop or a fixed rate, and how long each operation took |
 //! | `cost` | what processes have used: CPU, memory, disk |
 //! | `report` | the table |
+//! | `wide_area/` | a separate run on three distant zones |
 //!
 //! Rounds are interleaved: each system gets its turn in each round, so that a machine which slows down slows all of them down.
 //! Only what was measured in one run is comparable.
@@ -24,6 +25,7 @@ mod load;
 mod options;
 mod report;
 mod system;
+mod wide_area;
 mod workload;
 
 use std::process::ExitCode;
@@ -43,7 +45,8 @@ fn main() -> ExitCode {
     let cli = Cli::parse();
     let ended = match cli.verb {
         Some(Verb::BaselineNode(node)) => baseline::run(&node),
-        None => run(&cli.options),
+        Some(Verb::WideArea(options)) => run(wide_area::measure(&options)),
+        None => run(load::measure(&cli.options)),
     };
     match ended {
         Ok(()) => ExitCode::SUCCESS,
@@ -54,11 +57,11 @@ fn main() -> ExitCode {
     }
 }
 
-fn run(options: &options::Options) -> Result<(), Problem> {
+fn run(measurement: impl Future<Output = Result<(), Problem>>) -> Result<(), Problem> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     runtime.block_on(async {
         tokio::select! {
-            ended = load::measure(options) => ended,
+            ended = measurement => ended,
             // Whatever runs is stopped, and its directory removed, when the measurement is dropped.
             _ = tokio::signal::ctrl_c() => Err("interrupted; all servers are stopped".into()),
         }

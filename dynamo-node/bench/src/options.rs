@@ -24,12 +24,42 @@ pub(crate) struct Cli {
     pub(crate) options: Options,
 }
 
-/// What the benchmark starts by itself.
+/// Other measurements, and what the benchmark starts by itself.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Verb {
+    /// Measure latency, traffic between zones, listings and backups on six nodes in three distant zones.
+    ///
+    /// All clients are in one zone. catch_up.py measures how fast a zone recovers.
+    WideArea(WideArea),
     /// One node of the baseline.
     #[command(hide = true)]
     BaselineNode(BaselineNode),
+}
+
+/// The options of `wide-area`.
+#[derive(Debug, Args)]
+pub(crate) struct WideArea {
+    /// One-way delay between zones.
+    #[arg(long, value_name = "DURATION", default_value = "40ms", value_parser = quantity::duration)]
+    pub(crate) latency: Duration,
+    /// Number of ring partitions.
+    #[arg(long, value_name = "COUNT", default_value_t = 1024)]
+    pub(crate) partitions: u32,
+    /// Number of requests behind each figure.
+    #[arg(long, value_name = "COUNT", default_value_t = 200, value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    pub(crate) requests: u32,
+    /// Number of keys to list and back up.
+    #[arg(long, value_name = "COUNT", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
+    pub(crate) keys: u32,
+    /// The pause after each series of requests, in which the replicas outside the quorum finish.
+    #[arg(long, value_name = "DURATION", default_value = "1s", value_parser = quantity::duration)]
+    pub(crate) settle: Duration,
+    /// The directory with dynamo-node and dynamo-ctl [default: where this program is].
+    #[arg(long, value_name = "DIR")]
+    pub(crate) programs: Option<PathBuf>,
+    /// Where the temporary data directory is created [default: the system's temporary directory].
+    #[arg(long, value_name = "DIR")]
+    pub(crate) dir: Option<PathBuf>,
 }
 
 /// Where a node of the baseline is, and the others.

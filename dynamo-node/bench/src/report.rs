@@ -36,13 +36,8 @@ struct Sum {
 impl Report {
     /// Says on what, and for how long, everything is measured.
     pub(crate) fn begin(options: &Options, systems: &[System]) -> Self {
-        let processors = std::thread::available_parallelism().map_or(1, usize::from);
-        let about = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
-        let model =
-            about.lines().find(|line| line.starts_with("model name")).and_then(|line| line.split_once(": "));
-        let model = model.map_or("unknown", |(_, model)| model);
         let (rounds, duration) = (options.rounds, options.duration);
-        say(&format!("{processors} processors ({model}); {rounds} rounds of {duration:?} for each system"));
+        say(&format!("{}; {rounds} rounds of {duration:?} for each system", machine()));
         Self { names: systems.iter().map(|system| system.name.clone()).collect() }
     }
 
@@ -161,6 +156,15 @@ impl Sum {
     }
 }
 
+/// The number and model of the processors.
+pub(crate) fn machine() -> String {
+    let processors = std::thread::available_parallelism().map_or(1, usize::from);
+    let about = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
+    let model =
+        about.lines().find(|line| line.starts_with("model name")).and_then(|line| line.split_once(": "));
+    format!("{processors} processors ({})", model.map_or("unknown", |(_, model)| model))
+}
+
 fn contention(turns: &[Turn]) -> Option<String> {
     let conflicts: u64 = turns.iter().map(|turn| turn.done.conflicts).sum();
     let of_client = |client| turns.iter().filter_map(|turn| turn.successes.get(client)).sum();
@@ -195,7 +199,7 @@ fn kib(bytes: u64) -> f64 {
 }
 
 /// Three digits, as far as they are behind the point.
-fn rounded(number: f64) -> String {
+pub(crate) fn rounded(number: f64) -> String {
     match number {
         _ if !number.is_finite() => "-".to_owned(),
         _ if number >= 100.0 => format!("{number:.0}"),

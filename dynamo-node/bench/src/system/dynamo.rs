@@ -1,14 +1,10 @@
 //! Three nodes of this store, as `dynamo-node dev` starts them, and its own client.
 
 use std::collections::HashMap;
-use std::fs;
 use std::path::Path;
-use std::process::{Command, Stdio};
 
 use bytes::Bytes;
-use dynamo_client::{
-    Administrator, Client, ConditionalOptions, GetOptions, Profile, Profiles, PutOptions, Settings,
-};
+use dynamo_client::{Administrator, Client, ConditionalOptions, GetOptions, Profile, PutOptions, Settings};
 use shared::context::Context;
 use shared::id::Name;
 use shared::key::{Key, Value};
@@ -17,13 +13,11 @@ use shared::wire::Plane;
 use shared::wire::admin::{Admin, BucketExpects, BucketPatch};
 use shared::wire::update::{Expiry, Operation, Version};
 
-use super::servers::{self, LOOK_EVERY, Servers, UNTIL_READY};
+use super::dev::DevCluster;
+use super::servers::Servers;
 use crate::Problem;
 use crate::options::Options;
 use crate::workload::{Change, How};
-
-/// What the cluster is called.
-const CLUSTER: &str = "bench";
 
 /// The bucket where the last writer wins, as it does everywhere in etcd and Redis.
 const LAST_WINS: &str = "last-wins";
@@ -48,52 +42,9 @@ pub(super) async fn start(
     directory: &Path,
     options: &Options,
 ) -> Result<(Servers, Connections), Problem> {
-    fs::create_dir_all(directory)?;
-    let mut command = Command::new(programs.join("dynamo-node"));
-    for (variable, _) in std::env::vars_os() {
-        if variable.to_str().is_some_and(|name| name.starts_with("DYNAMO_") || name.starts_with("XDG_")) {
-            command.env_remove(variable);
-        }
-    }
-    let nodes = directory.join("nodes");
-    command.args(["dev", "--base-port", "0", "--name", CLUSTER, "--dir"]).arg(&nodes);
-    command.env("HOME", directory).env("XDG_CONFIG_HOME", directory).stdin(Stdio::null());
-    let mut dev = servers::spawn(&mut command, directory)?;
-    if let Err(problem) = await_ready(&mut dev, directory).await {
-        // Ends what it has started.
-        drop(Servers::new(vec![dev]));
-        return Err(problem);
-    }
-    let pids: Result<Vec<u32>, Problem> = (1..=3)
-        .map(|n| Ok(fs::read_to_string(nodes.join(format!("node-{n}/pid")))?.trim().parse()?))
-        .collect();
-    let servers = Servers::behind(dev, pids?);
-    let profile = Profiles::load(Some(&directory.join("dynamo/config.toml")))?
-        .get(&format!("dev-{CLUSTER}").parse()?)?;
-    Ok((servers, connect(&profile, options).await?))
-}
-
-/// Where the first node speaks the Redis protocol.
-pub(super) fn redis_address(directory: &Path) -> Result<std::net::SocketAddr, Problem> {
-    let config = fs::read_to_string(directory.join("nodes/node-1/node.toml"))?;
-    let address = config.lines().find_map(|line| line.strip_prefix("redis_listen = "));
-    Ok(address.ok_or("this dynamo-node has no Redis port")?.trim_matches('"').parse()?)
-}
-
-/// Until `dev` says that the cluster serves.
-async fn await_ready(dev: &mut std::process::Child, directory: &Path) -> Result<(), Problem> {
-    let log = directory.join("log");
-    let began = std::time::Instant::now();
-    loop {
-        let said = fs::read_to_string(&log)?;
-        if said.lines().any(|line| line.starts_with("ready ")) {
-            return Ok(());
-        }
-        if dev.try_wait()?.is_some() || began.elapsed() > UNTIL_READY {
-            return Err(format!("`dynamo-node dev` is not ready; it said:\n{said}").into());
-        }
-        tokio::time::sleep(LOOK_EVERY).await;
-    }
+    let cluster = DevCluster::start(programs, directory, &[]).await?;
+    let connections = connect(&cluster.profile, options).await?;
+    Ok((cluster.servers, connections))
 }
 
 async fn connect(profile: &Profile, options: &Options) -> Result<Connections, Problem> {

@@ -1,10 +1,11 @@
 //! System: one cluster of three under load, and how it is spoken to.
 
 mod baseline;
+pub(crate) mod dev;
 mod dynamo;
 mod etcd;
 mod protobuf;
-mod redis;
+pub(crate) mod redis;
 mod servers;
 
 use std::collections::BTreeSet;
@@ -83,7 +84,7 @@ impl System {
                     let directory = directory.join("resp");
                     let (servers, _) = dynamo::start(&programs, &directory, options).await?;
                     let connections = redis::Connections {
-                        address: dynamo::redis_address(&directory)?,
+                        address: dev::gateway(&directory, 1, "redis")?,
                         asks_to_wait: false,
                     };
                     systems.push(Self::new("this store, RESP", (servers, Connections::Redis(connections))));
@@ -301,7 +302,7 @@ pub(crate) fn value(bytes: usize) -> Bytes {
     words.flatten().take(bytes).collect()
 }
 
-fn own_directory() -> Result<PathBuf, Problem> {
+pub(crate) fn own_directory() -> Result<PathBuf, Problem> {
     let program = std::env::current_exe()?;
     Ok(program.parent().ok_or("this program lies in no directory")?.to_owned())
 }

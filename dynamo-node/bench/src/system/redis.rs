@@ -57,9 +57,7 @@ pub(super) async fn start(directory: &Path) -> Result<(Servers, super::Connectio
 
 impl Connections {
     pub(super) async fn hand(&self) -> Result<Hand, Problem> {
-        let stream = TcpStream::connect(self.address).await?;
-        stream.set_nodelay(true)?;
-        Ok(Hand { stream: BufReader::new(stream), asks_to_wait: self.asks_to_wait })
+        Ok(Hand { asks_to_wait: self.asks_to_wait, ..Hand::connect(self.address).await? })
     }
 
     pub(super) async fn benchmark(&self, depth: u32) -> Result<String, Problem> {
@@ -88,7 +86,40 @@ enum Reply {
 }
 
 impl Hand {
-    pub(super) async fn put(&mut self, key: &str, value: &Bytes) -> Result<(), Problem> {
+    pub(crate) async fn connect(address: SocketAddr) -> Result<Self, Problem> {
+        let stream = TcpStream::connect(address).await?;
+        stream.set_nodelay(true)?;
+        Ok(Self { stream: BufReader::new(stream), asks_to_wait: false })
+    }
+
+    /// Sends the words of a line as a command. Returns the strings and numbers of the reply, with arrays flattened.
+    pub(crate) async fn call(&mut self, line: &str) -> Result<Vec<String>, Problem> {
+        let words: Vec<&[u8]> = line.split(' ').map(str::as_bytes).collect();
+        self.stream.get_mut().write_all(&command(&words)).await?;
+        let (mut all, mut pending) = (Vec::new(), 1_usize);
+        while pending > 0 {
+            let mut line = String::new();
+            self.stream.read_line(&mut line).await?;
+            pending -= 1;
+            if let Some(length) = line.strip_prefix('*') {
+                pending += length.trim_end().parse::<usize>()?;
+                continue;
+            }
+            match reply(line.trim_end())? {
+                Reply::Number(number) => all.push(number.to_string()),
+                Reply::Value(Some(bytes)) => {
+                    let mut value = vec![0; bytes + 2];
+                    self.stream.read_exact(&mut value).await?;
+                    value.truncate(bytes);
+                    all.push(String::from_utf8(value)?);
+                }
+                Reply::Done | Reply::Value(None) => {}
+            }
+        }
+        Ok(all)
+    }
+
+    pub(crate) async fn put(&mut self, key: &str, value: &Bytes) -> Result<(), Problem> {
         self.write(&[b"SET", key.as_bytes(), value]).await
     }
 
@@ -114,7 +145,7 @@ impl Hand {
         }
     }
 
-    pub(super) async fn get(&mut self, key: &str) -> Result<usize, Problem> {
+    pub(crate) async fn get(&mut self, key: &str) -> Result<usize, Problem> {
         match self.ask(&[b"GET", key.as_bytes()]).await? {
             Reply::Value(bytes) => Ok(bytes.unwrap_or_default()),
             other => Err(format!("Redis answers a get with {other:?}").into()),

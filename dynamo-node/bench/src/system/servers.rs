@@ -44,9 +44,9 @@ impl Servers {
         Ok(())
     }
 
-    /// A child has started them, and ends them.
-    pub(super) fn behind(child: Child, processes: Vec<u32>) -> Self {
-        Self { children: vec![child], processes }
+    /// The processes that were started directly.
+    pub(super) fn children(&mut self) -> &mut [Child] {
+        &mut self.children
     }
 }
 
