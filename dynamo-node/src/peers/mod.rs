@@ -35,7 +35,7 @@ use crate::config::Seed;
 use crate::seeds::{Reached, Seeds};
 use crate::server::ServerContext;
 use dialer::Dialer;
-use distance::{Distance, Reading};
+use distance::Distance;
 use overflow::Overflow;
 use quality::Quality;
 
@@ -252,13 +252,11 @@ impl Peers {
             let connections = self.connection(node).into_iter().chain(self.theirs.get(&node));
             let paths: Vec<_> = connections.map(Connection::path).collect();
             let Some(peer) = self.table.get_mut(&node) else { continue };
-            // During an outage, the smoothed time stands still at its last value.
-            let live = paths.iter().filter(|_| liveness == Liveness::Up);
-            peer.distance.measure(live.map(|path| Reading {
-                age: path.opened.elapsed(),
-                min: path.min_rtt,
-                smoothed: path.rtt,
-            }));
+            let (minimum, smoothed) =
+                (paths.iter().map(|path| path.min_rtt), paths.iter().map(|path| path.rtt));
+            // During an outage, QUIC's times stand still.
+            peer.distance.measure(minimum.min().zip(smoothed.min()).filter(|_| liveness != Liveness::Down));
+            peer.distance.probe(&self.endpoint, *peer.address.borrow());
             let has_loss = peer.quality.count(paths, liveness == Liveness::Down);
             let is_suspect = has_loss || liveness != Liveness::Up || !peer.is_up();
             peer.quality.probe(&self.endpoint, *peer.address.borrow(), is_suspect);
@@ -266,8 +264,11 @@ impl Peers {
     }
 
     /// The base round-trip times that have changed since the last call, in microseconds.
-    pub(crate) fn take_round_trips(&mut self) -> impl Iterator<Item = (NodeId, u64)> {
-        self.table.iter_mut().filter_map(|(&node, peer)| Some((node, peer.distance.take_new_us()?)))
+    pub(crate) fn take_round_trips(&mut self, is_in_zone: impl Fn(NodeId) -> bool) -> Vec<(NodeId, u64)> {
+        self.table
+            .iter_mut()
+            .filter_map(|(&node, peer)| Some((node, peer.distance.take_new_us(|| is_in_zone(node))?)))
+            .collect()
     }
 
     /// Adds the measurements to a report.

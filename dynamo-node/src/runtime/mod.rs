@@ -171,9 +171,11 @@ impl Runtime {
         self.load_at = now.monotonic.plus_ms(LOAD_EVERY_MS);
     }
 
-    /// Tells the core which links have changed their length, and the gateway what follows.
+    /// Tells the core and the gateway about changed round-trip times.
     fn tell_round_trips(&mut self, now: time::Now) {
-        for (node, round_trip_us) in self.peers.take_round_trips() {
+        let zone_of = |node| Some(&self.node.declared()?.state.members.get(&node)?.zone);
+        let changed = self.peers.take_round_trips(|node| zone_of(node) == zone_of(self.server.node));
+        for (node, round_trip_us) in changed {
             self.node.handle(now, Input::RoundTrip(node, round_trip_us), &mut self.effects);
         }
         self.server.farthest_rtt_ms.store(self.node.farthest_rtt_ms(), Relaxed);
