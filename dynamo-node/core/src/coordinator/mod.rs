@@ -333,6 +333,10 @@ impl Coordinator {
     /// Another node has said something to one of our operations. What is not addressed to a live one is late, and dropped.
     pub(crate) fn hear(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, body: Body) {
         cx.timing.reported = Some(timing::reported(from, &body));
+        // Any response saves an update its probe, which over a far link is a whole round trip.
+        if matches!(body, Body::Stored { .. } | Body::Holding { .. }) && view.members.is_far(from) {
+            self.updates.responded.insert(from, cx.now.monotonic);
+        }
         let (op, event) = match body {
             Body::Stored { op, stands_in_for, durability, outranked_by, .. } => {
                 (op, Event::Stored { from, stands_in_for, durability, outranked_by })

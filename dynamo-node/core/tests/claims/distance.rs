@@ -169,6 +169,16 @@ fn updates_from_every_zone_have_one_coordinator() {
 }
 
 #[test]
+fn a_far_coordinator_that_has_just_responded_gets_an_update_without_a_probe() {
+    let fixture = &mut sites(RTT_MS);
+    use_bucket(fixture, ConflictPolicy::Lww, false);
+    let (node, update) = (fixture.owners(KEY)[1], Verb::Update(increment(fixture).or_convergent()));
+    assert_eq!(timed(fixture, node, update.clone()).1, 4 * RTT_MS);
+    timed(fixture, node, get(fixture, KEY, 3));
+    assert_eq!(timed(fixture, node, update).1, 3 * RTT_MS);
+}
+
+#[test]
 fn distance_alone_throttles_nothing_sheds_nothing_and_suspects_nobody() {
     for round_trip_ms in [RTT_MS, 300] {
         let fixture = &mut sites(round_trip_ms);

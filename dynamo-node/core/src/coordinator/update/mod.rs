@@ -60,7 +60,7 @@ pub(super) struct Updates {
     /// The requests in their queues.
     pub(super) waiting: usize,
     duplicates: Duplicates,
-    /// When other nodes last responded to a forwarded request.
+    /// When other nodes last responded to a forwarded request, and far ones to any.
     pub(super) responded: BTreeMap<NodeId, Instant>,
 }
 
