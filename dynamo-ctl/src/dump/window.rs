@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 /// The default `--concurrency` on a local network. More is faster, but other clients queue behind these keys.
-const DEFAULT_CONCURRENCY: u16 = 128;
+pub const DEFAULT_CONCURRENCY: u16 = 128;
 
 /// Enough to keep the tool and the nodes busy at the same time.
 const REQUESTS_MAX: u16 = 4;
@@ -27,21 +27,17 @@ pub struct Window {
 
 impl Window {
     /// At most `concurrency` keys in all. With a rate in keys a second, at most a tenth of a second's worth, and
-    /// what is in transit. `round_trip` is that between the zones; zero on a local network.
+    /// what is in transit. `round_trip` is that between the zones. It is zero on a local network, and for writes,
+    /// which at a larger default could overload slow nodes.
     pub fn new(concurrency: Option<u16>, rate: Option<f64>, round_trip: Duration) -> Self {
         // A page takes a round trip for hints and one for records.
         let seconds = 0.1 + 2.0 * round_trip.as_secs_f64();
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the cast saturates")]
         let keys = rate.map_or(u16::MAX, |rate| (rate * seconds).ceil() as u16);
-        let keys = keys.min(keys_in_flight(concurrency, round_trip)).max(1);
+        let keys = keys.min(concurrency.unwrap_or(DEFAULT_CONCURRENCY * scale(round_trip))).max(1);
         let requests = (keys / KEYS_MIN).clamp(1, REQUESTS_MAX.max(scale(round_trip)));
         Self { requests: requests.into(), keys: keys / requests }
     }
-}
-
-/// `--concurrency`, or its default at this distance.
-pub fn keys_in_flight(concurrency: Option<u16>, round_trip: Duration) -> u16 {
-    concurrency.unwrap_or(DEFAULT_CONCURRENCY * scale(round_trip))
 }
 
 fn scale(round_trip: Duration) -> u16 {

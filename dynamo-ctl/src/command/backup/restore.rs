@@ -19,6 +19,7 @@ use crate::command::import::writes::Purpose;
 use crate::command::place::linearizable_buckets;
 use crate::consent::agreed;
 use crate::dump::line::{self, Line};
+use crate::dump::window::DEFAULT_CONCURRENCY;
 use crate::prelude::*;
 
 /// After so many keys have failed, the cause is not theirs.
@@ -247,7 +248,8 @@ impl Run<'_> {
         how: &ImportOptions,
     ) -> Result<RestoreRow, Stop> {
         let mut row = RestoreRow { bucket: destination.name().to_string(), ..RestoreRow::default() };
-        let mut batches = Batches::new(self.client.clone(), how.clone(), self.restore.limits.concurrency);
+        let concurrency = self.restore.limits.concurrency.unwrap_or(DEFAULT_CONCURRENCY);
+        let mut batches = Batches::new(self.client.clone(), how.clone(), concurrency);
         let sent = self.send(app, saved, destination, how, &mut batches, &mut row).await;
         // Writes in flight end before the bucket's limits are reset, even after an error.
         batches.flush();

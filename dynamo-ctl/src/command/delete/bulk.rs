@@ -119,7 +119,7 @@ impl Delete {
     ) -> Result<Summary, Stop> {
         let (bucket, selected) = (self.place.bucket.to_string(), keys.len() as u64);
         let mut summary = Summary { bucket, dry_run: self.dry_run, selected, ..Summary::default() };
-        let (window, timeout) = (self.limits.read_window(client.farthest_rtt()), Some(app.timeout()));
+        let (window, timeout) = (self.limits.read_window(Duration::ZERO), Some(app.timeout()));
         let mut throttle = Throttle::new("delete", &self.limits, &app.output);
         let mut batches = stream::iter(keys.chunks(window.keys.into()))
             .map(|keys| self.delete_batch(client, policy, timeout, keys))

@@ -7,7 +7,7 @@ use dynamo_client::Client;
 use tokio::task::JoinSet;
 
 use super::apply::{ImportOptions, LineResult, Work, apply};
-use crate::dump::window::{Window, keys_in_flight};
+use crate::dump::window::Window;
 use crate::prelude::*;
 
 /// A batch ends with the line that reaches so many bytes.
@@ -24,7 +24,6 @@ pub(crate) struct Batches {
     client: Client,
     how: ImportOptions,
     concurrency: u16,
-    batch_lines: u16,
     open: Vec<Work>,
     open_bytes: u64,
     due: Option<Instant>,
@@ -34,13 +33,11 @@ pub(crate) struct Batches {
 }
 
 impl Batches {
-    pub(crate) fn new(client: Client, how: ImportOptions, concurrency: Option<u16>) -> Self {
-        let round_trip = client.farthest_rtt();
+    pub(crate) fn new(client: Client, how: ImportOptions, concurrency: u16) -> Self {
         Self {
             client,
             how,
-            concurrency: keys_in_flight(concurrency, round_trip),
-            batch_lines: Window::new(concurrency, None, round_trip).keys,
+            concurrency,
             open: Vec::new(),
             open_bytes: 0,
             due: None,
@@ -75,7 +72,7 @@ impl Batches {
         self.open.push(work);
         let now = Instant::now();
         if now >= *self.due.get_or_insert(now + LINGER)
-            || self.open.len() >= self.batch_lines.into()
+            || self.open.len() >= Window::new(Some(self.concurrency), None, Duration::ZERO).keys.into()
             || self.open_bytes >= BATCH_BYTES
         {
             self.flush();

@@ -30,6 +30,7 @@ use crate::dump::checkpoint;
 use crate::dump::flow::Meter;
 use crate::dump::line::{self, Header, Line, Record};
 use crate::dump::pace::{self, Pace};
+use crate::dump::window::DEFAULT_CONCURRENCY;
 use crate::prelude::*;
 use crate::progress::{Display, Mode};
 
@@ -84,9 +85,9 @@ pub(super) struct Import {
     /// Maximum input bytes per second, such as 10MiB/s.
     #[arg(long, value_name = "RATE", value_parser = pace::rate_of_bytes)]
     rate_bytes: Option<f64>,
-    /// Maximum lines in flight; they are sent in batches [default: 128; up to 2048 across distant zones].
-    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(1..=4096))]
-    concurrency: Option<u16>,
+    /// Maximum lines in flight; they are sent in batches.
+    #[arg(long, value_name = "COUNT", default_value_t = DEFAULT_CONCURRENCY, value_parser = clap::value_parser!(u16).range(1..=4096))]
+    concurrency: u16,
     /// Stop at the first failed line.
     #[arg(long)]
     fail_fast: bool,
