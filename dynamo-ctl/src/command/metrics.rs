@@ -70,9 +70,12 @@ async fn judge(app: &mut App) -> Result<String, Stop> {
     // The profile's name is known even when no node answers.
     let (cluster, _) = app.profile()?;
     let mut series: BTreeMap<String, usize> = BTreeMap::new();
-    for Diagnosis { code, node, severity, is_symptom, .. } in
-        findings.iter().filter(|finding| !finding.is_past())
+    // What a lost zone replaces is exported as its symptoms, so that only the zone raises an alert.
+    let active = findings.iter().filter(|finding| !finding.is_past());
+    for (index, Diagnosis { code, node, severity, is_symptom, .. }) in
+        active.flat_map(|finding| finding.with_parts().enumerate())
     {
+        let is_symptom = *is_symptom || index > 0;
         let (node, severity) = (node.as_deref().unwrap_or_default(), serde_json::json!(severity));
         *series.entry(format!(r#"cluster="{cluster}",code="{code}",node="{node}",severity={severity},symptom="{is_symptom}""#)).or_default() += 1;
     }

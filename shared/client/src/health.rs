@@ -4,6 +4,7 @@
 //! a sloppy quorum. While a partition moves, a write needs W in both the old and the new preference list.
 
 use shared::id::NodeId;
+use shared::quorum::Quorum;
 use shared::token::PartitionId;
 use shared::wire::cluster::PartitionView;
 use shared::wire::look::Liveness;
@@ -71,13 +72,66 @@ impl PartitionHealth {
         self.live() == self.owners.len() && self.reads == Service::Owners && self.writes == Service::Owners
     }
 
+    /// Whether a majority of its owners can vote on a conditional write.
+    pub fn has_majority(&self) -> bool {
+        self.live().saturating_sub(self.full.len()) * 2 > self.owners.len()
+    }
+
     /// Whether reads or writes fail.
     pub fn is_unavailable(&self) -> bool {
         self.reads == Service::Refused || self.writes == Service::Refused
     }
 }
 
-/// How every partition stands. `members` are all nodes that may stand in for others; `lacks` says whether a node lost what it
+/// The quorums of replica lists. While the replication factor changes, and after a cancelled change, lists
+/// differ in length, and each has the R and W of its own length.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Quorums {
+    cluster: Quorum,
+    members: usize,
+}
+
+impl Quorums {
+    /// `members` does not count nodes that are still joining.
+    pub fn new(cluster: Quorum, members: usize) -> Self {
+        Self { cluster, members }
+    }
+
+    /// The cluster's N, R and W.
+    pub fn cluster(self) -> Quorum {
+        self.cluster
+    }
+
+    /// The default quorum of a list. One that is short for lack of members keeps the cluster's.
+    pub fn of(self, list: &[NodeId]) -> Quorum {
+        let n = usize::from(self.cluster.n());
+        let len = u8::try_from(list.len()).ok().filter(|_| list.len() > n || self.members >= n);
+        len.and_then(|len| self.cluster.resized(len).ok()).unwrap_or(self.cluster)
+    }
+
+    /// What a demand requires of a list. The cluster's R and W follow the list's length; other numbers do not.
+    pub fn demand_of(self, list: &[NodeId], demand: Demand) -> Demand {
+        let (cluster, own) = (self.cluster, self.of(list));
+        let convert = |count: u8, default: fn(Quorum) -> u8| {
+            if count == default(cluster) { default(own) } else { count.min(own.n()) }
+        };
+        Demand { r: convert(demand.r, Quorum::r), w: convert(demand.w, Quorum::w), ..demand }
+    }
+
+    /// Like [`partitions`], but judges each list by its own quorum.
+    pub fn partitions(
+        self,
+        ring: &[PartitionView],
+        members: &[NodeId],
+        presence: impl Fn(NodeId) -> Presence,
+        lacks: impl Fn(NodeId, PartitionId) -> bool,
+        demand: Demand,
+    ) -> Vec<PartitionHealth> {
+        judge(ring, members, presence, lacks, |list| self.demand_of(list, demand))
+    }
+}
+
+/// How every partition stands if all lists have the same quorum. `members` are all nodes that may stand in for others; `lacks` says whether a node lost what it
 /// held of a partition.
 pub fn partitions(
     ring: &[PartitionView],
@@ -85,6 +139,16 @@ pub fn partitions(
     presence: impl Fn(NodeId) -> Presence,
     lacks: impl Fn(NodeId, PartitionId) -> bool,
     demand: Demand,
+) -> Vec<PartitionHealth> {
+    judge(ring, members, presence, lacks, |_| demand)
+}
+
+fn judge(
+    ring: &[PartitionView],
+    members: &[NodeId],
+    presence: impl Fn(NodeId) -> Presence,
+    lacks: impl Fn(NodeId, PartitionId) -> bool,
+    demand: impl Fn(&[NodeId]) -> Demand,
 ) -> Vec<PartitionHealth> {
     let takes_writes = |node: &NodeId| presence(*node) == Presence::Up;
     let of = |(place, partition): (usize, &PartitionView)| {
@@ -94,7 +158,7 @@ pub fn partitions(
         };
         let fallbacks = members.iter().filter(|node| !is_holder(node) && takes_writes(node)).count();
         let lists = std::iter::once(&partition.owners).chain(&partition.next);
-        let writes = lists.map(|list| writes(list, takes_writes, fallbacks, demand)).max();
+        let writes = lists.map(|list| writes(list, takes_writes, fallbacks, demand(list))).max();
         let (missing, present): (Vec<NodeId>, Vec<NodeId>) =
             partition.owners.iter().partition(|node| presence(**node) == Presence::Down);
         let lacking: Vec<NodeId> = present.iter().copied().filter(|&node| lacks(node, id)).collect();
@@ -106,7 +170,11 @@ pub fn partitions(
             missing,
             lacking,
             full,
-            reads: if counted >= demand.r.into() { Service::Owners } else { Service::Refused },
+            reads: if counted >= demand(&partition.owners).r.into() {
+                Service::Owners
+            } else {
+                Service::Refused
+            },
             writes: writes.unwrap_or(Service::Refused),
         }
     };
@@ -191,6 +259,20 @@ mod tests {
         assert_eq!((refilling.live(), refilling.is_whole()), (2, false));
         let refused = of(&[1]);
         assert_eq!((refused.reads, refused.writes), (Service::Refused, Service::Owners));
+    }
+
+    #[test]
+    fn each_list_has_the_quorum_of_its_length() {
+        let ring = [partition(&[1]), partition(&[1, 2, 3]), partition(&[1, 2, 3, 4, 5])];
+        let reads = |members, down: &[u64]| {
+            let presence = |node: NodeId| if down.contains(&node.0) { Presence::Down } else { Presence::Up };
+            let all =
+                Quorums::new(Quorum::DEFAULT, members).partitions(&ring, &[], presence, |_, _| false, DEMAND);
+            all.iter().map(|partition| partition.reads == Service::Owners).collect::<Vec<_>>()
+        };
+        assert_eq!(reads(5, &[]), [true, true, true]);
+        assert_eq!(reads(5, &[3, 4, 5]), [true, true, false], "five replicas need three");
+        assert!(!reads(1, &[])[0], "a cluster with too few members keeps its R");
     }
 
     #[test]

@@ -56,7 +56,7 @@
 //! | Compare and swap, count exactly, lock | [`conditional`] |
 //! | List keys and conflicts | [`keys`], [`conflicts`] |
 //! | Query status | [`look`] (one node), [`census`] (all nodes) |
-//! | Diagnose | [`health`], [`findings`], [`trace`] |
+//! | Diagnose | [`health`], [`findings`], [`zones`], [`trace`] |
 //! | Change the cluster | [`admin`] |
 //! | Build command-line tools | [`near`] (name suggestions), [`shell`] (quoting) |
 
@@ -93,6 +93,7 @@ mod tests;
 pub mod trace;
 pub mod types;
 pub mod update;
+pub mod zones;
 
 pub use admin::Administrator;
 pub use batch::BatchWrite;

@@ -350,3 +350,21 @@ groups:
         annotations:
           summary: "A node's configuration file has changes that are not in effect: they need a restart, or the reload failed."
           runbook: dynamo-ctl explain pending-restart
+      - alert: DynamoMixedReplication
+        expr: max by (cluster, node, severity) (dynamo_finding{code="mixed-replication",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "A cancelled change of the replication factor has left some partitions with another number of replicas."
+          runbook: dynamo-ctl explain mixed-replication
+      - alert: DynamoZoneDown
+        expr: max by (cluster, node, severity) (dynamo_finding{code="zone-down",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "No node of a zone responds to this host or to the other zones."
+          runbook: dynamo-ctl explain zone-down
+      - alert: DynamoZoneIsolated
+        expr: max by (cluster, node, severity) (dynamo_finding{code="zone-isolated",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "A zone responds to this host, but is cut off from the larger part of the cluster."
+          runbook: dynamo-ctl explain zone-isolated

@@ -109,8 +109,8 @@ impl Verb for Doctor {
         let silent = survey.facts.nodes.iter().filter(|node| node.told.is_err());
         let silent: Vec<String> = silent.map(|node| node.name.to_string()).collect();
         let ctl = format!("dynamo-ctl{}", app.cluster_options());
-        let document =
-            report::document(&told, &ctl, &silent, survey.nodes.len(), survey.findings.len() - told.len());
+        let left_out = survey.findings.len().saturating_sub(told.len());
+        let document = report::document(&told, &ctl, &silent, survey.nodes.len(), left_out);
         report::print(&mut app.output, &document)?;
         Ok(exit(&told))
     }
@@ -133,13 +133,18 @@ impl Doctor {
                 let mut finding = finding.clone();
                 finding.is_symptom &= is_cause_told;
                 told.push(finding);
+            } else {
+                told.extend(finding.parts.iter().filter(|part| self.is_wanted(part, &nodes)).cloned());
             }
         }
         Ok((survey, told))
     }
 
     fn is_wanted(&self, finding: &Diagnosis, nodes: &[Name]) -> bool {
-        let is_of_node = || nodes.iter().any(|name| finding.node.as_deref() == Some(name.as_str()));
+        let is_of_node = || {
+            let mut named = finding.with_parts().filter_map(|part| part.node.as_deref());
+            named.any(|node| nodes.iter().any(|name| name.as_str() == node))
+        };
         self.severity.covers(finding.severity)
             && (nodes.is_empty() || is_of_node())
             && (self.only.is_empty() || self.only.contains(&finding.code))
@@ -148,7 +153,7 @@ impl Doctor {
 }
 
 fn exit(findings: &[Diagnosis]) -> Exit {
-    if findings.iter().any(|finding| finding.code == Check::NoQuorum) {
+    if findings.iter().flat_map(Diagnosis::with_parts).any(|finding| finding.code == Check::NoQuorum) {
         return Exit::Unavailable;
     }
     let is_problem = |finding: &Diagnosis| finding.severity != Severity::Note;

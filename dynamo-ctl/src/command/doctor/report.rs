@@ -38,6 +38,17 @@ pub(super) struct FindingRow {
     since_ms: Option<u64>,
     /// Null: it is not over.
     until_ms: Option<u64>,
+    /// The zones that it is about.
+    zones: Vec<String>,
+    /// The findings that one about zones replaces.
+    parts: Vec<PartRow>,
+}
+
+#[derive(Debug, Serialize)]
+struct PartRow {
+    code: &'static str,
+    node: Option<String>,
+    what: String,
 }
 
 #[derive(Debug, Serialize)]
@@ -50,6 +61,11 @@ struct StepRow {
 impl FindingRow {
     fn new(finding: &Diagnosis, ctl: &str) -> Self {
         let step = |step: &Step| StepRow { host: step.host().map(str::to_owned), line: step.line(ctl) };
+        let part = |part: &Diagnosis| PartRow {
+            code: part.code.as_str(),
+            node: part.node.clone(),
+            what: part.what.clone(),
+        };
         Self {
             severity: finding.severity,
             code: finding.code.as_str(),
@@ -62,6 +78,8 @@ impl FindingRow {
             symptom: finding.is_symptom,
             since_ms: finding.since_ms,
             until_ms: finding.until_ms,
+            zones: finding.zones.clone(),
+            parts: finding.parts.iter().map(part).collect(),
         }
     }
 }

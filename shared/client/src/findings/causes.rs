@@ -17,7 +17,7 @@ fn explains(cause: &Diagnosis, symptom: &Diagnosis) -> bool {
         Down, EmptyMember, Failures, Hints, HotKey, HotRange, Late, LossyLink, ManySiblings, MtuBlackHole,
         NoQuorum, Objective, OldState, Paused, Quota, Reaping, Refill, Refuses, RejectedRequests, Restarts,
         ShortQuorum, SiblingLimit, SlowReplica, Stalled, StalledRepair, StalledTransfer, Uncompared,
-        Unreachable,
+        Unreachable, ZoneDown, ZoneIsolated,
     };
     let is_same_node = cause.node.is_some() && cause.node == symptom.node;
     let is_named = || is_same_node || mentions(symptom, cause);
@@ -36,14 +36,21 @@ fn explains(cause: &Diagnosis, symptom: &Diagnosis) -> bool {
         | (Late, SlowReplica)
         | (Descriptors, Connections)
         | (MtuBlackHole, Down) => is_same_node,
+        (MtuBlackHole | CertificateEnds, ZoneDown | ZoneIsolated) => {
+            symptom.parts.iter().any(|part| explains(cause, part))
+        }
         (MtuBlackHole, CutOff) => symptom.node.is_none() || mentions(cause, symptom),
 
         // Only a slow disk says since when, and the network does not explain that.
         (LossyLink, SlowReplica) => symptom.since_ms.is_none() && mentions(cause, symptom),
         (ClientErrors | RejectedRequests, Failures) => cause.severity != Severity::Note,
         (Quota, Failures) => cause.severity == Severity::Critical,
-        (Down | CutOff, Uncompared) => symptom.severity != Severity::Note,
-        (Down | CutOff | Refuses, StalledTransfer | StalledRepair | Failures | Objective)
+        (Down | CutOff | ZoneDown | ZoneIsolated, Uncompared) => symptom.severity != Severity::Note,
+        (
+            Down | CutOff | Refuses | ZoneDown | ZoneIsolated,
+            StalledTransfer | StalledRepair | Failures | Objective,
+        )
+        | (ZoneDown | ZoneIsolated, Stalled)
         | (AllDown, Down | NoQuorum)
         | (SiblingLimit, ManySiblings | Failures)
         | (Paused | Stalled, StalledTransfer)

@@ -301,12 +301,24 @@ codes! { frozen {
         "Fix the job and take a backup, or set the `backup-age` threshold to match your schedule.";
     ReplicationFactor "replication-factor":
         "The replication factor is too low. At 1, a lost disk loses data however many nodes there are.",
-        "`dynamo-ctl cluster show` shows N, which is fixed when the cluster is created.",
-        "Stop writes, take a backup, and restore it into a new cluster created with `--replicas 3`. If one copy is intended, set the threshold `replicas-least` to 1.";
+        "`dynamo-ctl cluster show` shows N.",
+        "With at least three nodes, run `dynamo-ctl cluster set --replicas 3`, then `plan show` and `plan commit`. If fewer copies are intended, set the threshold `replicas-least` to 1.";
     PendingRestart "pending-restart":
         "A node's configuration file has changes that are not in effect: they need a restart, or the reload failed.",
         "`dynamo-ctl node config NODE` shows the effective and pending values.",
         "Drain and restart the node. After a failed reload, correct the file and run `dynamo-ctl node reload NODE`.";
+    MixedReplication "mixed-replication":
+        "A cancelled change of the replication factor has left some partitions with another number of replicas.",
+        "`dynamo-ctl plan show` lists the moves that restore the cluster's replication factor.",
+        "Bring back any nodes that are down, then run `dynamo-ctl plan commit`. Nothing needs to be staged.";
+    ZoneDown "zone-down":
+        "No node of a zone responds to this host or to the other zones.",
+        "The finding says which requests still work. `dynamo-ctl status` shows the writes that wait for the zone.",
+        "Restore the zone's power or network, and it catches up automatically. Use `dynamo-ctl node remove` only if it is destroyed.";
+    ZoneIsolated "zone-isolated":
+        "A zone responds to this host, but is cut off from the larger part of the cluster.",
+        "The finding says which requests still work. Run `dynamo-ctl doctor` in another zone to see the other side.",
+        "Restore the network between the zones, and do not remove nodes. Until then, send clients to the larger part.";
 } }
 
 /// There is no finding of that name.

@@ -5,13 +5,16 @@ use std::collections::BTreeMap;
 
 use shared::id::NodeId;
 use shared::wire::look::Liveness;
-use shared::wire::repair::{RepairStatus, Round, TaskKind};
+use shared::wire::repair::{HeldUp, RepairStatus, Round, TaskKind};
 
 use super::facts::{Facts, NodeFacts, SelfReport};
 use super::{Check, Diagnosis, Risk, Severity, count, few, sibling_limit, time};
 
 pub(super) const COMPARING: Risk =
     Risk::Reversible("extra disk reads on the replicas; client requests take priority");
+
+/// For this long after a peer is back, requests that it missed are not held against it.
+const RETURNED_MS: u64 = 60_000;
 
 pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     hints(facts, findings);
@@ -36,7 +39,11 @@ struct Kept {
 fn hints(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let mut kept: BTreeMap<NodeId, Kept> = BTreeMap::new();
     for (holder, told) in facts.told() {
-        for peer in told.peers.iter().filter(|peer| peer.hints > 0) {
+        // Handoff needs time after a long outage.
+        let has_returned = |node| {
+            up_for_ms(told, node).is_some_and(|up_ms| up_ms < RETURNED_MS.min(facts.thresholds.hints_age_ms))
+        };
+        for peer in told.peers.iter().filter(|peer| peer.hints > 0 && !has_returned(peer.node)) {
             let noted = told.recent.sum.state.iter().flat_map(|state| &state.noted);
             let age_ms = noted.filter(|other| other.node == peer.node).map(|other| other.hints_ms).max();
             let all = kept.entry(peer.node).or_default();
@@ -231,10 +238,27 @@ fn quarantine(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     );
 }
 
+/// How long a node has seen a peer up; `None` if it does not.
+fn up_for_ms(told: &SelfReport, node: NodeId) -> Option<u64> {
+    told.peers
+        .iter()
+        .find(|peer| peer.node == node && peer.liveness == Liveness::Up)
+        .map(|peer| peer.since_ms)
+}
+
+/// A node keeps reporting an obstacle until its next round of tombstone collection, even if the peer is back.
+fn is_outdated(told: &SelfReport, held: &HeldUp) -> bool {
+    let up_ms = held.node.and_then(|node| up_for_ms(told, node));
+    up_ms.is_some_and(|up_ms| {
+        held.reason.ends_with("is unreachable")
+            || (held.reason.ends_with("has not responded") && up_ms < RETURNED_MS)
+    })
+}
+
 fn reaping(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let mut known: BTreeMap<(Option<NodeId>, &str), (u64, u64)> = BTreeMap::new();
     for (_, told) in facts.told().filter(|(_, told)| !told.reaping.held_up.is_empty()) {
-        for held in &told.reaping.held_up {
+        for held in told.reaping.held_up.iter().filter(|held| !is_outdated(told, held)) {
             let (rows, waiting_ms) = known.entry((held.node, held.reason.as_str())).or_default();
             *rows += told.reaping.waiting;
             *waiting_ms = (*waiting_ms).max(told.reaping.waiting_ms);
@@ -259,7 +283,7 @@ fn reaping(facts: &Facts, findings: &mut Vec<Diagnosis>) {
 
 #[cfg(test)]
 mod tests {
-    use shared::wire::repair::{HeldUp, Reaping, Scope, Task};
+    use shared::wire::repair::{Reaping, Scope, Task};
     use shared::wire::telemetry::{OtherSample, StateSample};
 
     use super::super::sample::{facts, gist, none, only, told};

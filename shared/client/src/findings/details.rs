@@ -3,11 +3,14 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use shared::id::NodeId;
 use shared::wire::clients::ClientsReport;
 use shared::wire::node::{NodeReport, PeerLink};
+use shared::wire::replication::ReplicationReport;
 use shared::wire::usage::BucketUsage;
 
 use super::{Criteria, NodeFacts};
+use crate::zones::Topology;
 
 /// The reports of the members that respond.
 pub(super) struct Details<'a> {
@@ -20,6 +23,10 @@ pub(super) struct Details<'a> {
     pub(super) buckets: &'a [BucketUsage],
     /// The cluster's `--latency-objective`.
     pub(super) cluster_objective_ms: Option<u64>,
+    pub(super) replication: Option<&'a ReplicationReport>,
+    pub(super) topology: Topology,
+    /// Members that respond, in zones that are cut off from the largest part of the cluster.
+    pub(super) isolated: BTreeSet<NodeId>,
 }
 
 impl<'a> Details<'a> {
@@ -31,6 +38,9 @@ impl<'a> Details<'a> {
             clients: Vec::new(),
             buckets: &[],
             cluster_objective_ms: None,
+            replication: None,
+            topology: Topology::default(),
+            isolated: BTreeSet::new(),
         }
     }
 

@@ -6,7 +6,7 @@ use super::{Check, Code, Facts, NodeFacts, Risk, Severity, Step};
 use crate::shell::printable;
 
 macro_rules! finding_struct {
-    ($(#[$attribute:meta])* $type:ident, $code:ident) => {
+    ($(#[$attribute:meta])* $type:ident, $code:ident $(, $(#[$doc:meta])* $field:ident: $of:ty)*) => {
         $(#[$attribute])*
         #[derive(Debug, Clone, PartialEq, Eq)]
         pub struct $type {
@@ -34,6 +34,7 @@ macro_rules! finding_struct {
             pub since_ms: Option<u64>,
             /// When it ended; `None` while it lasts.
             pub until_ms: Option<u64>,
+            $($(#[$doc])* pub $field: $of,)*
         }
 
         impl $type {
@@ -52,6 +53,7 @@ macro_rules! finding_struct {
                     is_symptom: false,
                     since_ms: None,
                     until_ms: None,
+                    $($field: <$of>::default(),)*
                 }
             }
 
@@ -77,7 +79,11 @@ macro_rules! finding_struct {
 finding_struct! {
     /// Something that an operator should know.
     #[non_exhaustive]
-    Diagnosis, Check
+    Diagnosis, Check,
+    /// The zones that it is about.
+    zones: Vec<String>,
+    /// The findings about single nodes, links and partitions that a finding about zones replaces.
+    parts: Vec<Diagnosis>
 }
 
 finding_struct! {
@@ -86,6 +92,11 @@ finding_struct! {
 }
 
 impl Diagnosis {
+    /// This finding, followed by its [`parts`](Self::parts).
+    pub fn with_parts(&self) -> impl Iterator<Item = &Self> {
+        std::iter::once(self).chain(&self.parts)
+    }
+
     /// `None` if it has no [`Code`].
     pub(super) fn frozen(&self) -> Option<Finding> {
         let code = *Code::ALL.iter().find(|code| code.as_str() == self.code.as_str())?;

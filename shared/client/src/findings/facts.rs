@@ -18,7 +18,7 @@ use shared::wire::telemetry::Sample;
 use shared::wire::vitals::{Absentee, DiskReading, Episode, EpisodeKind, Machine, Vitals};
 
 use super::{Thresholds, Viewpoint};
-use crate::health::{Demand, PartitionHealth, Presence, is_cut_off, partitions};
+use crate::health::{Demand, PartitionHealth, Presence, Quorums, is_cut_off};
 
 /// What is known of a cluster.
 #[derive(Debug, Clone)]
@@ -344,15 +344,33 @@ impl Facts {
         (demand != self.demand()).then_some(demand)
     }
 
+    /// The quorums of the replica lists.
+    pub fn quorums(&self) -> Quorums {
+        Quorums::new(self.quorum, self.nodes.iter().filter(|node| node.status != Status::Joining).count())
+    }
+
     /// How every partition stands when this is asked of it.
     pub fn partitions(&self, demand: Demand) -> Vec<PartitionHealth> {
-        let members: Vec<NodeId> = self.nodes.iter().map(|node| node.node).collect();
-        let presences: BTreeMap<NodeId, Presence> =
-            members.iter().map(|&node| (node, self.presence(node))).collect();
+        self.partitions_without(&BTreeSet::new(), demand)
+    }
+
+    /// The same if these nodes were down too.
+    pub fn partitions_without(&self, down: &BTreeSet<NodeId>, demand: Demand) -> Vec<PartitionHealth> {
+        let others = self.nodes.iter().filter(|node| !down.contains(&node.node));
+        self.partitions_among(&others.map(|node| (node.node, self.presence(node.node))).collect(), demand)
+    }
+
+    /// The same if all nodes but these were down.
+    pub(super) fn partitions_among(
+        &self,
+        presences: &BTreeMap<NodeId, Presence>,
+        demand: Demand,
+    ) -> Vec<PartitionHealth> {
+        let members: Vec<NodeId> = presences.keys().copied().collect();
         let presence = |node| presences.get(&node).copied().unwrap_or(Presence::Down);
         let lacking: BTreeSet<(NodeId, PartitionId)> = self.lacking().collect();
         let lacks = |node, partition| lacking.contains(&(node, partition));
-        partitions(&self.ring, &members, presence, lacks, demand)
+        self.quorums().partitions(&self.ring, &members, presence, lacks, demand)
     }
 
     /// Who sees a node so, by name.

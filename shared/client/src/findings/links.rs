@@ -31,18 +31,29 @@ pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diag
         })
         .collect();
     let pairs = others.iter().flat_map(|&deaf| others.iter().map(move |&unheard| (deaf, unheard)));
+    let mut zones = BTreeSet::new();
     let cuts: Vec<Diagnosis> = pairs
         .filter(|(deaf, unheard)| misses.contains(&(deaf.node, unheard.node)))
         .map(|(deaf, unheard)| (deaf, unheard, misses.contains(&(unheard.node, deaf.node))))
         .filter(|&(deaf, unheard, is_mutual)| {
             !is_mutual || (heard_ms(deaf, unheard), &deaf.name) < (heard_ms(unheard, deaf), &unheard.name)
         })
-        .map(|(deaf, unheard, is_mutual)| cut(facts, details, deaf, unheard, is_mutual))
+        .map(|(deaf, unheard, is_mutual)| {
+            let mut ends =
+                [deaf, unheard].map(|end| details.topology.zone_of(end.node).map(|zone| &zone.name));
+            ends.sort_unstable();
+            zones.insert(ends);
+            cut(facts, details, deaf, unheard, is_mutual)
+        })
         .collect();
     if cuts.len() <= PAIRS_MAX {
         return findings.extend(cuts);
     }
-    let what = format!("network partition: {} pairs of nodes cannot reach each other", cuts.len());
+    let between = match Vec::from_iter(zones).as_slice() {
+        [[Some(one), Some(other)]] if one != other => format!(" between zones {one} and {other}"),
+        _ => String::new(),
+    };
+    let what = format!("network partition{between}: {} pairs of nodes cannot reach each other", cuts.len());
     let split = Diagnosis::new(Severity::Critical, Check::CutOff, what, "status --from all").advise(ADVICE);
     findings.push(
         cuts.into_iter()

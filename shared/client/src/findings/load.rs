@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use shared::id::NodeId;
 use shared::token::{Partitions, Token};
 use shared::wire::cluster::Status;
 use shared::wire::telemetry::{Histogram, HotKey, RANGES, Sample, range_of};
@@ -10,13 +9,13 @@ use shared::wire::vitals::{EpisodeKind, Machine};
 
 use super::evidence::PRESENT_SECONDS;
 use super::facts::{Facts, NodeFacts, SelfReport};
-use super::{Check, Diagnosis, Severity, Thresholds, few, ms, size, time, typed};
+use super::{Check, Details, Diagnosis, Severity, Thresholds, few, ms, size, slow_replicas, time, typed};
 use crate::shell::quoted;
 
 /// A healthy store has one or two journals, and a few more while flushes are behind.
 const JOURNALS_MAX: u32 = 7;
 
-pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
+pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
     for (node, told) in facts.told() {
         findings.extend(disk(&facts.thresholds, node, told).or_else(|| journals(node, told)));
         findings.extend(slow_disk(facts, node, told));
@@ -24,7 +23,7 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     skew(facts, findings);
     hot_range(facts, findings);
     hot_key(facts, findings);
-    slow(facts, findings);
+    slow_replicas::look(facts, &details.topology, findings);
     service(facts, findings);
 }
 
@@ -270,62 +269,10 @@ fn slow_disk(facts: &Facts, node: &NodeFacts, told: &SelfReport) -> Option<Diagn
     Some(finding.of(name).since(since_ms).at_machine(facts, node, look))
 }
 
-/// How one node's answers compare with those of all others.
-fn slow(facts: &Facts, findings: &mut Vec<Diagnosis>) {
-    let mut answers: BTreeMap<NodeId, [Histogram; 2]> = BTreeMap::new();
-    for (_, told) in facts.told() {
-        for peer in &told.recent.sum.peers {
-            let [gets, puts] = answers.entry(peer.node).or_default();
-            gets.absorb(&peer.gets.latencies);
-            puts.absorb(&peer.puts.latencies);
-        }
-    }
-    let thresholds = &facts.thresholds;
-    for (place, what) in [(0, "gets"), (1, "puts")] {
-        let medians: Vec<(NodeId, u32)> = answers
-            .iter()
-            .filter_map(|(node, answers)| answers.get(place).map(|answers| (*node, answers)))
-            .filter(|(_, answers)| answers.count() >= thresholds.slow_answers_least)
-            .filter_map(|(node, answers)| Some((node, answers.quantile_us(500_000)?)))
-            .collect();
-        let Some(&(slowest, us)) = medians.iter().max_by_key(|(_, us)| *us) else { continue };
-        let mut others: Vec<u32> =
-            medians.iter().filter(|(node, _)| *node != slowest).map(|(_, us)| *us).collect();
-        others.sort_unstable();
-        let Some(&middle) = others.get(others.len() / 2) else { continue };
-        let is_far_from_the_middle =
-            u64::from(us).saturating_mul(1000) >= u64::from(middle).saturating_mul(thresholds.slow_permille);
-        if u64::from(us) < thresholds.slow_least_ms.saturating_mul(1000) || !is_far_from_the_middle {
-            continue;
-        }
-        let is_explained = |told: &SelfReport| {
-            told.began_ms(EpisodeKind::SlowDisk).is_some()
-                || [EpisodeKind::SlowDisk, EpisodeKind::Standstill]
-                    .iter()
-                    .any(|kind| told.has_just_had(*kind, facts.now_ms))
-        };
-        if facts.told().find(|(node, _)| node.node == slowest).is_none_or(|(_, told)| is_explained(told)) {
-            continue;
-        }
-        let name = facts.name_of(slowest);
-        findings.push(
-            Diagnosis::new(
-                Severity::Warning,
-                Check::SlowReplica,
-                format!("{name} serves {what} more slowly than its peers"),
-                "latency --by replica",
-            )
-            .of(&name)
-            .shown_by(format!("median {}, compared with {} on its peers", ms(us), ms(middle)))
-            .advise("check its disk and CPU, or reduce its load with `node weight`"),
-        );
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
-    use shared::id::BucketId;
+    use shared::id::{BucketId, NodeId};
     use shared::wire::telemetry::{AnswerSample, Histogram, PeerSample, RangeSample};
 
     use shared::wire::look::StoreStatus;

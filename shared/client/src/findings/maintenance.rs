@@ -1,9 +1,9 @@
-//! Findings about stale backups, a low replication factor and settings that are not in effect.
+//! Findings about stale backups and settings that are not in effect.
 
 use shared::wire::node::NodeReport;
 
 use super::outages::longest_interval;
-use super::{Check, Details, Diagnosis, Facts, NodeFacts, Severity, count, few, time};
+use super::{Check, Details, Diagnosis, Facts, NodeFacts, Severity, few, time};
 
 const HOUR_MS: u64 = 3_600_000;
 
@@ -14,22 +14,8 @@ const DAILY_MS: u64 = 26 * HOUR_MS;
 const WEEKLY_MS: u64 = 8 * 24 * HOUR_MS;
 
 pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
-    findings.extend(replication_factor(facts, details));
     findings.extend(stale_backup(facts, details));
     findings.extend(details.nodes.iter().filter_map(|(node, report)| unapplied(node, report)));
-}
-
-fn replication_factor(facts: &Facts, details: &Details<'_>) -> Option<Diagnosis> {
-    let (n, nodes) = (u64::from(facts.quorum.n()), facts.nodes.len() as u64);
-    // A single node is deliberate, and must not fail scripts that check the exit status.
-    let severity = if nodes == 1 { Severity::Note } else { Severity::Warning };
-    let advice = "N is fixed: stop writes, back up, and `restore` into a new cluster with `--replicas 3`; if this is intended, lower the threshold replicas-least";
-    (n < details.criteria.replicas_least).then(|| {
-        let what = format!("the replication factor is {n}: losing {} loses data", count(n, "disk"));
-        Diagnosis::new(severity, Check::ReplicationFactor, what, "backup create backups")
-            .shown_by(format!("each key is on {n} of {}; adding nodes adds no copies", count(nodes, "node")))
-            .advise(advice)
-    })
 }
 
 fn stale_backup(facts: &Facts, details: &Details<'_>) -> Option<Diagnosis> {

@@ -10,16 +10,18 @@
 //! | [`evidence`], [`viewpoint`], [`facts`], `details` | Inputs: node responses and the observer's local state |
 //! | `causes`, `remedy` | Grouping by root cause; commands that fix a finding |
 //! | [`absence`], `links` | Down nodes; network partitions |
+//! | `zones` | Lost and isolated zones, and what still works |
 //! | `nodes` | Outdated, empty, full and pending nodes |
 //! | `paths`, `outages` | Packet loss and MTU black holes; flapping and crash loops |
 //! | `capacity` | Connection limits, file descriptors and quotas |
 //! | `requests`, `slow_clients` | Errors and latency that applications see |
-//! | `maintenance` | Backups, the replication factor and unapplied settings |
+//! | `maintenance` | Backups and unapplied settings |
+//! | `replication` | A low or mixed replication factor |
 //! | `past` | Resolved findings |
 //! | [`clocks`], `clock_skew` | Clock skew |
 //! | `quorums` | Unavailable and under-replicated partitions |
 //! | `data`, `sibling_limit` | Hints, siblings, corruption, quarantine, repair and tombstones |
-//! | `load` | Data skew, hot spots, latency and disk space |
+//! | `load`, `slow_replicas` | Data skew, hot spots, latency and disk space |
 //! | `work`, [`background`] | Ring changes, transfers and other background work |
 //! | `certificates`, [`authorities`] | Certificate expiry; CA expiry and rotation |
 //! | `releases` | Unfinished upgrades |
@@ -50,6 +52,7 @@ mod paths;
 mod quorums;
 mod releases;
 mod remedy;
+mod replication;
 #[cfg(test)]
 mod report_tests;
 mod requests;
@@ -57,10 +60,12 @@ mod requests;
 mod sample;
 mod sibling_limit;
 mod slow_clients;
+mod slow_replicas;
 pub mod thresholds;
 pub mod units;
 pub mod viewpoint;
 mod work;
+mod zones;
 
 use crate::shell::quoted;
 pub use codes::{Check, Code};
@@ -105,17 +110,19 @@ fn unordered(facts: &Facts, details: &Details<'_>) -> Vec<Diagnosis> {
     for look in [paths::look, links::look, capacity::look] {
         look(facts, details, &mut findings);
     }
-    for look in [nodes::look, quorums::look, clocks::look, work::look, data::look] {
-        look(facts, &mut findings);
-    }
+    nodes::look(facts, &mut findings);
+    quorums::look(facts, details, &mut findings);
+    clocks::look(facts, &mut findings);
+    work::look(facts, details, &mut findings);
+    data::look(facts, &mut findings);
     requests::errors(details, &mut findings);
     outages::look(facts, details, &mut findings);
-    load::look(facts, &mut findings);
+    load::look(facts, details, &mut findings);
     slow_clients::look(details, &mut findings);
     for look in [certificates::look, authorities::look, releases::look] {
         look(facts, &mut findings);
     }
-    for look in [maintenance::look, past::look] {
+    for look in [replication::look, maintenance::look, past::look] {
         look(facts, details, &mut findings);
     }
     findings

@@ -8,13 +8,18 @@ use shared::quorum::Quorum;
 use shared::token::PartitionId;
 
 use super::facts::Facts;
-use super::{Check, Diagnosis, Severity, count, few};
+use super::{Check, Details, Diagnosis, Severity, count, few};
 use crate::health::{Demand, PartitionHealth, Service};
 
-pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
-    let all = Asked { whose: None, demand: facts.demand(), partitions: facts.partitions(facts.demand()) };
+pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
+    let ask = |whose, demand| Asked {
+        whose,
+        demand,
+        partitions: facts.partitions_without(&details.isolated, demand),
+    };
+    let all = ask(None, facts.demand());
     let buckets: Vec<Asked<'_>> =
-        facts.buckets.iter().filter_map(|bucket| of_bucket(facts, bucket)).collect();
+        facts.buckets.iter().filter_map(|bucket| Some(ask(Some(bucket), facts.demand_of(bucket)?))).collect();
     let lost: Vec<&Asked<'_>> =
         std::iter::once(&all).chain(&buckets).filter(|asked| asked.lost().next().is_some()).collect();
     lost.iter().for_each(|asked| findings.push(no_quorum(facts, asked)));
@@ -41,9 +46,9 @@ impl Asked<'_> {
     }
 
     /// How many of these would not be served with one owner less.
-    fn on_the_edge(&self) -> u64 {
-        let needed = usize::from(self.demand.r.max(self.demand.w));
-        self.short().filter(|partition| partition.live() <= needed).count() as u64
+    fn on_the_edge(&self, facts: &Facts) -> u64 {
+        self.short().filter(|partition| partition.live() <= needed(facts, partition, self.demand)).count()
+            as u64
     }
 
     /// R and W, and whether only owners count.
@@ -53,21 +58,21 @@ impl Asked<'_> {
     }
 }
 
+/// How many replicas a partition needs for both reads and writes.
+fn needed(facts: &Facts, partition: &PartitionHealth, demand: Demand) -> usize {
+    let Demand { r, w, .. } = facts.quorums().demand_of(&partition.owners, demand);
+    r.max(w).into()
+}
+
 /// How many partitions lack only this node for their quorum.
 pub(super) fn regained(facts: &Facts) -> BTreeMap<NodeId, u64> {
     let (demand, mut regained) = (facts.demand(), BTreeMap::new());
     for partition in facts.partitions(demand).iter().filter(|partition| partition.is_unavailable()) {
-        if partition.live() + 1 >= usize::from(demand.r.max(demand.w)) {
+        if partition.live() + 1 >= needed(facts, partition, demand) {
             partition.missing.iter().for_each(|&node| *regained.entry(node).or_default() += 1);
         }
     }
     regained
-}
-
-/// A bucket that asks for something else than the cluster does.
-fn of_bucket<'a>(facts: &Facts, bucket: &'a Bucket) -> Option<Asked<'a>> {
-    let demand = facts.demand_of(bucket)?;
-    Some(Asked { whose: Some(bucket), demand, partitions: facts.partitions(demand) })
 }
 
 fn no_quorum(facts: &Facts, asked: &Asked<'_>) -> Diagnosis {
@@ -119,21 +124,19 @@ fn remedy(lost: &[&PartitionHealth]) -> &'static str {
 /// Owners are the same for every bucket: it is said once, with what it means for those that ask for more than others.
 fn short(facts: &Facts, all: &Asked<'_>, buckets: &[Asked<'_>], findings: &mut Vec<Diagnosis>) {
     let short: Vec<&PartitionHealth> = all.short().collect();
-    if short.is_empty() {
-        return;
-    }
-    let fewest = short.iter().map(|partition| partition.live()).min().unwrap_or(0);
+    let Some(worst) = short.iter().min_by_key(|partition| partition.live()) else { return };
+    let fewest = worst.live();
     let bound = if short.iter().all(|partition| partition.live() == fewest) { "" } else { "as few as " };
     // All replicas can be up while some reject writes.
-    let n = usize::from(facts.quorum.n());
+    let n = usize::from(facts.quorums().of(&worst.owners).n());
     let up = if fewest < n { format!(" ({bound}{fewest} of {n} replicas up)") } else { String::new() };
     let what = format!("{} of {} partitions are under-replicated{up}", short.len(), all.partitions.len());
     let would_lose =
         |edge: u64| format!("{} would lose quorum if another replica failed", count(edge, "partition"));
     let mut finding = Diagnosis::new(Severity::Warning, Check::ShortQuorum, what, "health")
-        .shown_by(would_lose(all.on_the_edge()));
+        .shown_by(would_lose(all.on_the_edge(facts)));
     for (asked, edge) in
-        buckets.iter().map(|asked| (asked, asked.on_the_edge())).filter(|(_, edge)| *edge > 0)
+        buckets.iter().map(|asked| (asked, asked.on_the_edge(facts))).filter(|(_, edge)| *edge > 0)
     {
         let name = asked.whose.map_or("", |bucket| bucket.name.as_str());
         finding =

@@ -7,9 +7,10 @@ use shared::quorum::Quorum;
 use shared::wire::clients::{ClientErrors, ClientId, ClientStats, ClientsReport, Credential, Port};
 use shared::wire::control::{Report, Tuning};
 use shared::wire::node::{BackupRecord, NodeReport, Outage, OutageKind, PeerLink};
+use shared::wire::replication::{ReplicasChange, ReplicationReport};
 use shared::wire::telemetry::Histogram;
 
-use super::sample::{NOON_MS, dies, facts};
+use super::sample::{NOON_MS, dies, facts, operation};
 use super::{Check, Criteria, Diagnosis, Evidence, Facts, Severity, findings};
 
 const MINUTE_MS: u64 = 60_000;
@@ -206,6 +207,43 @@ fn a_slow_client_with_little_traffic_is_named_and_one_stall_is_not() {
             "client p99 2000.0ms, objective 1000ms; most affected: token:shop (redis) in bucket carts on node-2"
         ]
     );
+}
+
+/// Half of the partitions have `to` replicas, and the others the cluster's `from`.
+fn resizing(from: u8, to: u8, is_running: bool) -> Vec<Diagnosis> {
+    let mut facts = facts();
+    facts.quorum = Quorum::DEFAULT.resized(from).unwrap();
+    facts.operation = is_running.then(operation);
+    for (partition, n) in facts.ring.iter_mut().zip([from, to].into_iter().cycle()) {
+        partition.owners = (1..=n.into()).map(NodeId).collect();
+    }
+    let mut report = ReplicationReport::unchanged(facts.quorum, 4);
+    *report.partitions.entry(facts.quorum.resized(to).unwrap()).or_default() += 4;
+    report.operations.insert(operation().id, ReplicasChange::new(from, to));
+    diagnose(facts, |_| Report::Replication(report.clone()))
+}
+
+#[test]
+fn a_running_change_of_the_replication_factor_is_only_a_note() {
+    for (from, to) in [(1, 3), (3, 1), (3, 4), (4, 2)] {
+        let found = resizing(from, to, true);
+        assert_eq!((found.len(), found[0].severity), (1, Severity::Note), "{found:?}");
+        assert!(
+            found[0].what.contains(&format!("is running: replication factor {from} to {to}, ")),
+            "{found:?}"
+        );
+    }
+}
+
+#[test]
+fn a_mixed_or_low_replication_factor_comes_with_its_fix() {
+    let mixed = resizing(3, 1, false);
+    assert_eq!(active(&mixed), ["the replication factor is mixed: 4 of 8 partitions do not have N=3"]);
+    assert!(mixed[0].command == "plan show" && mixed[0].advice.contains("plan commit"));
+    for (n, severity) in [(1, Severity::Warning), (2, Severity::Note)] {
+        let low = resizing(n, n, false).remove(0);
+        assert_eq!((low.severity, &*low.command), (severity, "cluster set --replicas 3"));
+    }
 }
 
 #[test]

@@ -14,6 +14,10 @@ const WARNING_PERMILLE: u64 = 50;
 /// healthy cluster misses it now and then.
 const NOTE_PERMILLE: u64 = 500;
 
+/// The round trips between zones that a request may need on top of the cluster's objective: those of a
+/// conditional write.
+const ROUND_TRIPS: u64 = 3;
+
 struct Slowest<'a> {
     client: &'a ClientStats,
     node: &'a Name,
@@ -38,6 +42,8 @@ pub(super) fn look(details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
     // An operator's own threshold overrides the cluster's objective.
     let cluster_ms =
         details.cluster_objective_ms.filter(|_| threshold_ms == Criteria::default().objective_ms);
+    let distance_ms = details.topology.diameter_us().saturating_mul(ROUND_TRIPS) / 1000;
+    let cluster_ms = cluster_ms.map(|ms| ms.saturating_add(distance_ms));
     let warning = check(Severity::Warning, threshold_ms, WARNING_PERMILLE);
     findings.extend(warning.or_else(|| check(Severity::Note, cluster_ms?, NOTE_PERMILLE)));
 }

@@ -1,21 +1,24 @@
 //! Findings about ring changes, transfers and repairs.
 
 use shared::wire::operation::{Operation, OperationState, TransferStage};
+use shared::wire::plan::Change;
 use shared::wire::repair::TaskKind;
 
 use super::facts::Facts;
-use super::{Check, Diagnosis, Risk, Severity, count, few};
+use super::{Check, Details, Diagnosis, Risk, Severity, count, few};
 
 /// An operation that has taken a step within this time moves on, whoever is missing.
 const STEP_MS: u64 = 3_000;
 
-pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
-    operation(facts, findings);
+pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
+    operation(facts, details, findings);
     if !is_moving(facts) {
         transfers(facts, findings);
     }
-    if !facts.staged.is_empty() {
-        let what = format!("staged: {}", few(&facts.staged));
+    let replicas = details.replication.and_then(|report| report.staged.as_ref());
+    let staged = changes(replicas.map(|staged| (facts.quorum.n(), staged.replicas)), &facts.staged);
+    if !staged.is_empty() {
+        let what = format!("staged: {}", few(&staged));
         findings.push(
             Diagnosis::new(Severity::Note, Check::Staged, what, "plan show")
                 .shown_by("no data moves until `plan commit`"),
@@ -24,7 +27,13 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     repairs(facts, findings);
 }
 
-fn operation(facts: &Facts, findings: &mut Vec<Diagnosis>) {
+/// A change of the replication factor, if any, followed by the changes of members.
+fn changes(replicas: Option<(u8, u8)>, members: &[Change]) -> Vec<String> {
+    let replicas = replicas.map(|(from, to)| format!("replication factor {from} to {to}"));
+    replicas.into_iter().chain(members.iter().map(ToString::to_string)).collect()
+}
+
+fn operation(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
     let Some(operation) = facts.operation.as_ref().filter(|operation| !operation.state.is_over()) else {
         return;
     };
@@ -51,12 +60,13 @@ fn operation(facts: &Facts, findings: &mut Vec<Diagnosis>) {
         let (id, permille) = (operation.id, operation.done_permille().unwrap_or(0));
         let state =
             if operation.state == OperationState::Cancelling { "is being cancelled" } else { "is running" };
-        let what = format!(
-            "operation {id} {state}: {}, {}.{}%",
-            few(&operation.changes),
-            permille / 10,
-            permille % 10
-        );
+        let replicas = details.replication.and_then(|report| report.operations.get(&id));
+        let mut parts = changes(replicas.map(|change| (change.from, change.to)), &operation.changes);
+        if !parts.is_empty() {
+            parts = vec![few(&parts)];
+        }
+        parts.push(format!("{}.{}%", permille / 10, permille % 10));
+        let what = format!("operation {id} {state}: {}", parts.join(", "));
         let finding = Diagnosis::new(Severity::Note, Check::Operation, what, format!("op wait {id}"));
         findings.push(finding.since(Some(operation.started_ms)).shown_by(done(operation)));
     }

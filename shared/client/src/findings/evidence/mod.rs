@@ -5,16 +5,17 @@ mod reports;
 mod source;
 mod weigh;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use shared::id::Name;
+use shared::id::{Name, NodeId};
 use shared::map::ClusterMap;
 use shared::wire::cluster::{ClusterView, NodeView, PartitionView, Phase, RingView, Status};
 use shared::wire::control::Report;
 use shared::wire::look::Seen;
 use shared::wire::plan::Change;
+use shared::wire::replication::ReplicationReport;
 use shared::wire::vitals::CertificateSummary;
 
 use self::reports::Latest;
@@ -23,9 +24,12 @@ use self::source::Source;
 pub use self::weigh::NOTICED_MS;
 use self::weigh::Reports;
 use super::clock_skew::{self, Offset};
+use super::details::Details;
 use super::facts::{Background, CertificateFacts, Facts, NodeFacts};
 use super::viewpoint::Viewpoint;
-use super::{Criteria, Diagnosis, Finding, Thresholds, absence, causes, frozen, unordered};
+use super::{Criteria, Diagnosis, Finding, Thresholds, absence, causes, frozen, unordered, zones};
+use crate::health::Presence;
+use crate::zones::{Observation, Topology};
 
 /// Rates and latencies are those of so many seconds.
 pub const PRESENT_SECONDS: u32 = 5;
@@ -82,13 +86,50 @@ impl Evidence {
 
     /// Like [`Self::diagnose`], for a caller that already has the [`Self::facts`].
     pub fn diagnose_facts(&self, facts: &Facts, criteria: &Criteria) -> Vec<Diagnosis> {
-        causes::ordered(self.check_facts(facts, criteria))
+        let details = self.details(facts, criteria);
+        causes::ordered(zones::merge(facts, &details, self.check_facts(facts, &details)))
     }
 
-    fn check_facts(&self, facts: &Facts, criteria: &Criteria) -> Vec<Diagnosis> {
+    /// The zones, and the links between them.
+    pub fn topology(&self, facts: &Facts) -> Topology {
+        let isolated = self.isolated(facts);
+        let members = self.zoned(facts).map(|(node, zone)| {
+            let mut member = Observation::new(node.node, &node.name, zone);
+            member.is_up = facts.presence(node.node) != Presence::Down && !isolated.contains(&node.node);
+            member.links = self.latest.links(facts, node);
+            member.state = node.told.as_ref().ok().and_then(|told| told.recent.sum.state.as_ref());
+            member
+        });
+        Topology::of(&members.collect::<Vec<_>>())
+    }
+
+    /// The members that respond, but are in zones that are cut off from the largest part of the cluster.
+    pub fn isolated(&self, facts: &Facts) -> BTreeSet<NodeId> {
+        zones::isolated(facts, self.zoned(facts).map(|(node, zone)| (node, zone.as_str())))
+    }
+
+    /// The replication factor and its changes; `None` if no member has reported them.
+    pub fn replication(&self, facts: &Facts) -> Option<&ReplicationReport> {
+        self.latest.replication(facts)
+    }
+
+    /// The members that have not been declared lost, with their zones.
+    fn zoned<'a>(&'a self, facts: &'a Facts) -> impl Iterator<Item = (&'a NodeFacts, &'a Name)> {
+        let views = self.cluster.iter().flat_map(|view| &view.nodes);
+        let zones: BTreeMap<NodeId, &Name> = views.map(|view| (view.node, &view.zone)).collect();
+        let members = facts.nodes.iter().filter(|node| node.status != Status::Lost);
+        members.filter_map(move |node| Some((node, *zones.get(&node.node)?)))
+    }
+
+    fn details<'a>(&'a self, facts: &'a Facts, criteria: &'a Criteria) -> Details<'a> {
+        let (topology, isolated) = (self.topology(facts), self.isolated(facts));
+        Details { topology, isolated, ..self.latest.details(facts, criteria) }
+    }
+
+    fn check_facts(&self, facts: &Facts, details: &Details<'_>) -> Vec<Diagnosis> {
         let offset = |node: &NodeFacts| self.sources.get(&node.background.address?)?.clock_offset;
         let offsets: Vec<_> = facts.told().filter_map(|(node, _)| Some((node, offset(node)?))).collect();
-        let mut findings = unordered(facts, &self.latest.details(facts, criteria));
+        let mut findings = unordered(facts, details);
         clock_skew::look(facts, &offsets, &mut findings);
         findings
     }
@@ -111,18 +152,23 @@ impl Evidence {
         criteria: &Criteria,
         viewpoint: &Viewpoint,
     ) -> Option<Vec<Diagnosis>> {
-        self.check(now_ms, criteria, viewpoint).map(causes::ordered)
-    }
-
-    /// Like [`Self::diagnose`], but only the findings that have a [`Code`](super::Code).
-    pub fn judge(&self, now_ms: u64, thresholds: &Thresholds, viewpoint: &Viewpoint) -> Option<Vec<Finding>> {
-        self.check(now_ms, &thresholds.into(), viewpoint).map(frozen)
-    }
-
-    fn check(&self, now_ms: u64, criteria: &Criteria, viewpoint: &Viewpoint) -> Option<Vec<Diagnosis>> {
-        if self.cluster.is_some() {
-            return Some(self.check_facts(&self.facts(now_ms, &criteria.into(), viewpoint)?, criteria));
+        if self.cluster.is_none() {
+            return self.all_down(now_ms, viewpoint);
         }
+        Some(self.diagnose_facts(&self.facts(now_ms, &criteria.into(), viewpoint)?, criteria))
+    }
+
+    /// Like [`Self::diagnose`], but only the findings that have a [`Code`](super::Code). A lost zone has none,
+    /// so each of its nodes is reported.
+    pub fn judge(&self, now_ms: u64, thresholds: &Thresholds, viewpoint: &Viewpoint) -> Option<Vec<Finding>> {
+        if self.cluster.is_none() {
+            return self.all_down(now_ms, viewpoint).map(frozen);
+        }
+        let facts = self.facts(now_ms, thresholds, viewpoint)?;
+        Some(frozen(self.check_facts(&facts, &self.details(&facts, &thresholds.into()))))
+    }
+
+    fn all_down(&self, now_ms: u64, viewpoint: &Viewpoint) -> Option<Vec<Diagnosis>> {
         let silent = self.sources.values().map(|source| Some(source.silence.as_ref()?.why.clone()));
         let silent = silent.collect::<Option<Vec<String>>>().filter(|silent| !silent.is_empty())?;
         Some(vec![absence::all_down(viewpoint, now_ms, &viewpoint.last_seen).shown_by(super::few(&silent))])

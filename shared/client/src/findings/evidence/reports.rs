@@ -5,15 +5,17 @@ use std::net::SocketAddr;
 
 use shared::wire::clients::ClientsReport;
 use shared::wire::control::{Query, Report};
-use shared::wire::node::NodeReport;
+use shared::wire::node::{NodeReport, PeerLink};
+use shared::wire::replication::ReplicationReport;
 use shared::wire::usage::UsageReport;
 
 use super::source::CLOCK_RIGHT_MS;
 use crate::findings::details::{Details, Link};
-use crate::findings::{Criteria, Facts};
+use crate::findings::{Criteria, Facts, NodeFacts};
 
 /// What to ask each member, at least once a minute. One member is enough for [`Query::BucketUsage`].
-pub const QUERIES: &[Query] = &[Query::Node, Query::Clients, Query::BucketUsage, Query::Tuning];
+pub const QUERIES: &[Query] =
+    &[Query::Node, Query::Clients, Query::BucketUsage, Query::Tuning, Query::Replication];
 
 const VALID_MS: u64 = 60_000;
 
@@ -22,6 +24,7 @@ const VALID_MS: u64 = 60_000;
 pub(super) struct Latest {
     nodes: BTreeMap<SocketAddr, (u64, NodeReport)>,
     clients: BTreeMap<SocketAddr, (u64, ClientsReport)>,
+    replication: BTreeMap<SocketAddr, (u64, ReplicationReport)>,
     usage: Option<(u64, UsageReport)>,
     cluster_objective_ms: Option<u64>,
 }
@@ -32,6 +35,7 @@ impl Latest {
             Report::Node(node) => drop(self.nodes.insert(from, (at_ms, on_own_clock(at_ms, node)))),
             Report::Clients(clients) => drop(self.clients.insert(from, (at_ms, clients.clone()))),
             Report::BucketUsage(usage) => self.usage = Some((at_ms, usage.clone())),
+            Report::Replication(report) => drop(self.replication.insert(from, (at_ms, report.clone()))),
             Report::Tuning(tuning) => {
                 self.cluster_objective_ms = Some(tuning.background.latency_objective_ms.into());
             }
@@ -39,9 +43,24 @@ impl Latest {
         }
     }
 
+    /// The report of a member with the newest metadata.
+    pub(super) fn replication(&self, facts: &Facts) -> Option<&ReplicationReport> {
+        let reports = facts.told().filter_map(|(node, told)| {
+            let entry = self.replication.get(&node.background.address?)?;
+            Some(((told.state_version, entry.0), valid(facts, Some(entry))?))
+        });
+        reports.max_by_key(|(age, _)| *age).map(|(_, report)| report)
+    }
+
+    pub(super) fn links(&self, facts: &Facts, node: &NodeFacts) -> &[PeerLink] {
+        let entry = node.background.address.and_then(|address| self.nodes.get(&address));
+        valid(facts, entry).filter(|_| node.told.is_ok()).map_or(&[], |report| &report.peers)
+    }
+
     pub(super) fn details<'a>(&'a self, facts: &'a Facts, criteria: &'a Criteria) -> Details<'a> {
         let mut details =
             Details { cluster_objective_ms: self.cluster_objective_ms, ..Details::new(criteria) };
+        details.replication = self.replication(facts);
         let members: BTreeMap<_, _> = facts.nodes.iter().map(|node| (node.node, node)).collect();
         for (node, _) in facts.told() {
             let Some(address) = &node.background.address else { continue };
