@@ -1,7 +1,9 @@
-//! Resolves node names and ids.
+//! Resolves node names, node ids and zones.
 //!
 //! A reinstalled machine appears as a pending node with the same name as a member. The name is enough for
 //! commands that apply only to members or only to pending nodes. Others need an id, or a prefix of one.
+
+use std::collections::BTreeSet;
 
 use dynamo_client::near::{free_name, near};
 use shared::id::Name;
@@ -10,9 +12,12 @@ use shared::wire::plan::Change;
 
 use crate::exit::Exit;
 use crate::problem::Problem;
+use crate::text::few;
 
 /// Fewer digits are taken for a mistyped name.
 const DIGITS_LEAST: usize = 4;
+
+const ZONES_SHOWN: usize = 8;
 
 /// Whom a command is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,6 +55,46 @@ pub fn find<'a>(nodes: &'a [NodeView], typed: &Name, whom: Candidates) -> Result
         [node] => Ok(node),
         several => Err(ambiguous(several, typed, whom)),
     }
+}
+
+/// The members of a zone, sorted by name.
+pub fn zone<'a>(nodes: &'a [NodeView], typed: &Name) -> Result<Vec<&'a NodeView>, Problem> {
+    let mut found: Vec<&NodeView> = serving(nodes).filter(|node| node.zone == *typed).collect();
+    found.sort_by_key(|node| &node.name);
+    if found.is_empty() {
+        let unknown = Problem::new(Exit::NotFound, "unknown-node", format!("no member is in zone `{typed}`"));
+        return Err(unknown.try_this(format!("the zones are: {}", few(&zones(nodes), ZONES_SHOWN))));
+    }
+    Ok(found)
+}
+
+/// Whether a `NODE_OR_ZONE` argument means a zone. A node of the same name takes precedence.
+pub fn is_zone(nodes: &[NodeView], typed: &Name) -> bool {
+    nodes.iter().all(|node| node.name != *typed) && zones(nodes).contains(&typed)
+}
+
+/// The members that a `NODE_OR_ZONE` argument means.
+pub fn node_or_zone<'a>(nodes: &'a [NodeView], typed: &Name) -> Result<Vec<&'a NodeView>, Problem> {
+    if is_zone(nodes, typed) {
+        return zone(nodes, typed);
+    }
+    let zones = zones(nodes);
+    find(nodes, typed, Candidates::Members).map(|node| vec![node]).map_err(|problem| {
+        if problem.code != "unknown-node" || zones.len() < 2 {
+            return problem;
+        }
+        let hint = problem.hint.iter().map(|hint| format!("; {hint}")).collect::<Vec<_>>().concat();
+        let problem = Problem { error: format!("node or zone `{typed}` not found"), ..problem };
+        problem.try_this(format!("the zones are {}{hint}", few(&zones, ZONES_SHOWN)))
+    })
+}
+
+fn serving(nodes: &[NodeView]) -> impl Iterator<Item = &NodeView> {
+    nodes.iter().filter(|node| matches!(node.status, Status::Joining | Status::Active | Status::Leaving))
+}
+
+fn zones(nodes: &[NodeView]) -> Vec<&Name> {
+    serving(nodes).map(|node| &node.zone).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
 /// What says which node is meant, whatever the command: its name, or its id where others have the name too.

@@ -1,5 +1,6 @@
 //! Collects the status of every member for `status`, `health` and `doctor`.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -7,14 +8,17 @@ use dynamo_client::findings::evidence::{NOTICED_MS, PRESENT_SECONDS, QUERIES};
 use dynamo_client::findings::viewpoint::summary;
 use dynamo_client::findings::{Criteria, Diagnosis, Evidence, Facts, Severity, Viewpoint, absence};
 use dynamo_client::shell::quoted;
+use dynamo_client::zones::Topology;
 use dynamo_client::{Answers, ClientError, Observer, census};
 use futures_util::future::join_all;
 use shared::error::Failure;
+use shared::id::NodeId;
 use shared::map::ClusterMap;
 use shared::wire::Plane;
 use shared::wire::cluster::NodeView;
 use shared::wire::control::{Query, Report};
 use shared::wire::look::{Liveness, Look, NodeStatus, Seen};
+use shared::wire::replication::ReplicationReport;
 use shared::wire::telemetry::{Resolution, Since, Start};
 use shared::wire::vitals::CertificateSummary;
 use tokio::task::JoinSet;
@@ -38,6 +42,10 @@ pub(crate) struct Survey {
     pub(crate) statuses: Answers<NodeStatus>,
     pub(crate) facts: Facts,
     pub(crate) findings: Vec<Diagnosis>,
+    pub(crate) topology: Topology,
+    /// Members that respond, but count as down because their zone is cut off.
+    pub(crate) isolated: BTreeSet<NodeId>,
+    pub(crate) replication: ReplicationReport,
 }
 
 impl Survey {
@@ -59,14 +67,14 @@ impl Survey {
         for seen in declared.into_iter().chain(ring.map(|ring| Seen::Ring(Box::new(ring)))) {
             evidence.hear(began_ms, anybody, &seen);
         }
-        if nodes
+        let doubtful = nodes
             .iter()
             .zip(&statuses)
-            .any(|(node, (_, status))| is_silent(status) && is_seen_up(node, &statuses))
-        {
-            // Only time tells a dead node from a cut way.
+            .filter(|(node, (_, status))| is_silent(status) && is_seen_up(node, &statuses));
+        let doubtful: Vec<SocketAddr> = doubtful.map(|(node, _)| node.address).collect();
+        if !doubtful.is_empty() {
             let left = Duration::from_millis((began_ms + NOTICED_MS).saturating_sub(now_ms()));
-            tokio::time::sleep(left.min(within)).await;
+            retry(observer, &doubtful, left.min(within), &mut statuses).await;
         }
         let responding: Vec<SocketAddr> =
             statuses.iter().filter(|(_, status)| status.is_ok()).map(|(address, _)| *address).collect();
@@ -77,7 +85,51 @@ impl Survey {
         reports.iter().for_each(|(at_ms, from, report)| evidence.hear_report(*at_ms, *from, report));
         let facts = evidence.facts(now_ms(), &thresholds.into(), &viewpoint(app)?).ok_or_else(strange)?;
         acquaintances(map.cluster).see(absence::last_seen(&facts));
-        Ok(Self { findings: evidence.diagnose_facts(&facts, thresholds), map, nodes, statuses, facts })
+        Ok(Self::of(&evidence, facts, thresholds, map, nodes, statuses))
+    }
+
+    pub(crate) fn of(
+        evidence: &Evidence,
+        facts: Facts,
+        thresholds: &Criteria,
+        map: ClusterMap,
+        nodes: Vec<NodeView>,
+        statuses: Answers<NodeStatus>,
+    ) -> Self {
+        let unchanged = || ReplicationReport::unchanged(map.quorum, map.partitions.count());
+        Self {
+            findings: evidence.diagnose_facts(&facts, thresholds),
+            topology: evidence.topology(&facts),
+            isolated: evidence.isolated(&facts),
+            replication: evidence.replication(&facts).cloned().unwrap_or_else(unchanged),
+            map,
+            nodes,
+            statuses,
+            facts,
+        }
+    }
+
+    /// Whether a member responds here, but not to most of the others.
+    pub(crate) fn is_cut_off(&self, node: NodeId) -> bool {
+        self.isolated.contains(&node)
+            || self.facts.nodes.iter().any(|known| known.node == node && self.facts.is_shut_out(known))
+    }
+}
+
+/// Asks silent nodes that their peers see up once more. A distant node that has just come back may have had too
+/// little time. If one stays silent, this takes all of `within`, so that its peers notice if it has died.
+async fn retry(
+    observer: &Observer,
+    addresses: &[SocketAddr],
+    within: Duration,
+    statuses: &mut Answers<NodeStatus>,
+) {
+    let until = tokio::time::Instant::now() + within;
+    for (address, answer) in observer.clone().with_timeout(within).status_of_all(addresses).await {
+        match statuses.iter_mut().find(|(of, _)| *of == address) {
+            Some((_, status)) if answer.is_ok() => *status = answer,
+            _ => tokio::time::sleep_until(until).await,
+        }
     }
 }
 

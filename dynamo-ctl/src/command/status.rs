@@ -3,18 +3,23 @@
 mod from;
 mod profile;
 mod waiting;
+mod zones;
 
 use dynamo_client::ClientError;
 use dynamo_client::findings::background::Activity;
 use dynamo_client::findings::{Check, Diagnosis};
 use dynamo_client::health::PartitionHealth;
+use dynamo_client::zones::{Zone, ZoneLink};
 use shared::wire::cluster::{ClusterView, NodeView, Status as Standing};
 use shared::wire::look::NodeStatus;
+use shared::wire::operation::OperationState;
 
 use crate::command::health::CUT_OFF;
 use crate::command::status::waiting::waiting;
+use crate::form::change::staged_in_words;
 use crate::form::operation::OperationForm;
 use crate::form::repair::ReapingForm;
+use crate::output::{Format, Shape};
 use crate::prelude::*;
 use crate::survey::{PATIENCE, Survey, outline};
 use crate::units::percent;
@@ -32,6 +37,11 @@ use crate::units::percent;
 /// final share during a ring change. LOAD is the size of its records. HINTS counts writes that it holds for
 /// other nodes. UNREPAIRED counts partitions awaiting anti-entropy repair since the node started; there, its
 /// "not found" responses do not count towards read quorums. METADATA is its cluster metadata version.
+///
+/// With several zones, nodes are grouped by zone, and a second table has the links between zones. RTT is the
+/// current round trip and MIN RTT the lowest recent one. HINTS counts the writes that wait in FROM for TO, and
+/// OLDEST is how long they have been queueing. CATCH-UP counts the partitions that restarted or new replicas in
+/// TO have yet to synchronize with FROM.
 ///
 /// Exits 0 if the cluster is healthy, 10 if a node is down or catching up, and 11 if any partition is
 /// unavailable for reads or writes.
@@ -76,12 +86,18 @@ impl Verb for Status {
         }
         let (survey, more, background) =
             tokio::join!(Survey::take(app, &members), profile::outdated(app, &members), members.activities());
-        let mut document = document(&survey?, &members.view);
+        let survey = survey?;
+        let mut document = document(&survey, &members.view);
         document.lines.extend(background.iter().flat_map(Activity::lines));
         document.head.background = background;
         document.lines.extend(more.iter().map(|line| format!("! {line}")));
         document.head.notices.extend(more);
-        app.output.document(&document)?;
+        let (format, mut links) = (app.output.format(), Vec::new());
+        if format.is_table() && app.output.shape == Shape::default() {
+            document.items.sort_by(|one, other| one.zone.cmp(&other.zone));
+            links = zones::links(&survey.topology, format == Format::Wide);
+        }
+        app.output.document_then(&document, &links)?;
         Ok(document.head.exit())
     }
 }
@@ -107,6 +123,10 @@ struct StatusHead {
     staged: Vec<String>,
     /// Rebuilds, hinted handoff, transfers and repairs.
     background: Vec<Activity>,
+    /// The replication factor that a running operation leads to.
+    n_target: Option<u8>,
+    zones: Vec<Zone>,
+    zone_links: Vec<ZoneLink>,
 }
 
 impl StatusHead {
@@ -197,7 +217,7 @@ impl NodeReport {
 fn degrades(finding: &Diagnosis) -> bool {
     use Check::{
         AllDown, CutOff, Down, EmptyMember, NoQuorum, OldState, Refill, Refuses, ShortQuorum, Twin,
-        Uncompared, Unreachable,
+        Uncompared, Unreachable, ZoneDown, ZoneIsolated,
     };
     let codes = [
         AllDown,
@@ -212,6 +232,8 @@ fn degrades(finding: &Diagnosis) -> bool {
         Twin,
         Uncompared,
         Unreachable,
+        ZoneDown,
+        ZoneIsolated,
     ];
     !finding.is_past() && codes.contains(&finding.code)
 }
@@ -233,24 +255,29 @@ fn document(survey: &Survey, view: &ClusterView) -> Document<StatusHead, StatusR
             .collect()
     };
     let (findings, notices) = (words(true), words(false));
-    let health =
-        match survey.facts.partitions(survey.facts.demand()).iter().any(PartitionHealth::is_unavailable) {
-            true => UNAVAILABLE,
-            false if findings.is_empty() => HEALTHY,
-            false => DEGRADED,
-        };
+    let partitions = survey.facts.partitions_without(&survey.isolated, survey.facts.demand());
+    let health = match partitions.iter().any(PartitionHealth::is_unavailable) {
+        true => UNAVAILABLE,
+        false if findings.is_empty() => HEALTHY,
+        false => DEGRADED,
+    };
+    let under_way = view.operations.iter().find(|operation| !operation.state.is_over());
+    let running = under_way.filter(|operation| operation.state == OperationState::Running);
+    let n_target = running.and_then(|operation| Some(survey.replication.operations.get(&operation.id)?.to));
     let mut lines = vec![format!(
-        "cluster {} ({})  {}  Q={}  ring version {}  {health}",
+        "cluster {} ({})  {}{}  Q={}  ring version {}  {health}",
         map.name,
         map.cluster,
         map.quorum,
+        n_target.map_or_else(String::new, |n| format!(" (changing to N={n})")),
         map.partitions.count(),
         view.ring_version
     )];
+    lines.extend(zones::summary(&survey.topology));
     lines.extend(outline(&survey.findings));
-    let under_way = view.operations.iter().find(|operation| !operation.state.is_over());
-    let operation = under_way.map(|operation| OperationForm::new(operation, view));
-    let staged: Vec<String> = view.staged.iter().map(|staged| staged.change.to_string()).collect();
+    let operation =
+        under_way.map(|operation| OperationForm::new(operation, view).with_replication(&survey.replication));
+    let staged = staged_in_words(view, &survey.replication);
     lines.extend(operation.iter().map(OperationForm::line));
     if !staged.is_empty() {
         lines.push(format!("staged: {}", staged.join(", ")));
@@ -270,6 +297,9 @@ fn document(survey: &Survey, view: &ClusterView) -> Document<StatusHead, StatusR
         operation,
         staged,
         background: Vec::new(),
+        n_target,
+        zones: survey.topology.zones.clone(),
+        zone_links: survey.topology.links.clone(),
     };
     Document { kind: "status", head, lines, items }
 }
@@ -294,7 +324,7 @@ fn line(survey: &Survey, node: &NodeView, answer: &Result<NodeStatus, ClientErro
     } else {
         node.ideal_millireplicas / partitions
     };
-    let is_cut_off = facts.nodes.iter().any(|known| known.node == node.node && facts.is_shut_out(known));
+    let is_cut_off = survey.is_cut_off(node.node);
     let (told, error) = match answer {
         Ok(status) => (Some(NodeReport::new(status, map)), is_cut_off.then(|| CUT_OFF.to_owned())),
         Err(error) => (None, Some(error.cause().unwrap_or_else(|| error.to_string()))),
@@ -354,6 +384,7 @@ impl Item for StatusRow {
         Column::wide("DISK USED", |row| row.reported(|node| cell(bytes_for_people(node.disk_used_bytes)))),
         Column::wide("DISK FREE", |row| row.reported(|node| cell(bytes_for_people(node.disk_free_bytes)))),
     ];
+    const OPTIONAL: &[&str] = &["METADATA", "CONFLICTS", "TARGET", "UNREPAIRED"];
 
     fn name(&self) -> String {
         self.name.clone()

@@ -33,6 +33,7 @@ const PATIENCE: Duration = Duration::from_millis(100);
 enum Kind {
     Profile,
     Member,
+    MemberOrZone,
     Waiting,
     Zone,
     Bucket,
@@ -73,6 +74,7 @@ impl Kind {
             (["explain"], _, "CODE") => Self::Code,
             (["doctor"], "only" | "except", _) => Self::Finding,
             (["doctor"], "threshold", _) => Self::Threshold,
+            (["health"], "if_lost" | "if-lost", _) | (["node", "drain"], "node", _) => Self::MemberOrZone,
             (["doctor"] | ["audit", "list"], "node", _) | (_, _, "NODE") => Self::Member,
             (_, _, "ZONE") => Self::Zone,
             (["cluster", "init"], ..) => return None,
@@ -88,9 +90,13 @@ impl Kind {
     fn subject(self) -> Option<Subject> {
         match self {
             Self::Profile | Self::Code | Self::Finding | Self::Threshold | Self::Column => None,
-            Self::Member | Self::Waiting | Self::Zone | Self::Bucket | Self::Operation | Self::Staged => {
-                Some(Subject::Cluster)
-            }
+            Self::Member
+            | Self::MemberOrZone
+            | Self::Waiting
+            | Self::Zone
+            | Self::Bucket
+            | Self::Operation
+            | Self::Staged => Some(Subject::Cluster),
             Self::Conflict => Some(Subject::Conflicts),
             Self::Quarantined => Some(Subject::Quarantine),
         }
@@ -155,8 +161,13 @@ fn found(wanted: &Wanted<'_>, kind: Kind) -> Option<Vec<Candidate>> {
             None => cache.old()?,
         },
     };
-    let words = names.get(&variant_name(&kind))?;
-    Some(words.iter().map(|(word, about)| Candidate::new(word, about)).collect())
+    let of = |kind: Kind| names.get(&variant_name(&kind));
+    let is_both = kind == Kind::MemberOrZone;
+    let words = of(if is_both { Kind::Member } else { kind })?
+        .iter()
+        .map(|(word, about)| Candidate::new(word, about));
+    let zones = of(Kind::Zone).filter(|zones| is_both && zones.len() > 1).into_iter().flatten();
+    Some(words.chain(zones.map(|(zone, _)| Candidate::new(zone, "zone"))).collect())
 }
 
 #[cfg(test)]
@@ -206,7 +217,9 @@ mod tests {
             ("dynamo-ctl status --sort-by ", Kind::Column),
             ("dynamo-ctl doctor --node ", Kind::Member),
             ("dynamo-ctl status --from ", Kind::Member),
-            ("dynamo-ctl health --if-lost a,", Kind::Member),
+            ("dynamo-ctl health --if-lost a,", Kind::MemberOrZone),
+            ("dynamo-ctl node drain ", Kind::MemberOrZone),
+            ("dynamo-ctl node drain --zone ", Kind::Zone),
             ("dynamo-ctl doctor --only ", Kind::Finding),
             ("dynamo-ctl doctor --threshold ", Kind::Threshold),
             ("dynamo-ctl conflict show ", Kind::Conflict),

@@ -5,11 +5,12 @@ pub(super) mod stop;
 
 use std::collections::BTreeSet;
 
-use dynamo_client::health::{Demand, PartitionHealth, Presence, partitions};
+use dynamo_client::health::{Demand, PartitionHealth, Presence, Quorums};
 use shared::token::PartitionId;
-use shared::wire::cluster::{NodeView, RingView};
+use shared::wire::cluster::{NodeView, RingView, Status};
 
 use crate::command::place::unknown_bucket;
+use crate::lookup;
 use crate::prelude::*;
 use crate::survey::{PATIENCE, Survey, outline};
 
@@ -22,8 +23,8 @@ use crate::survey::{PATIENCE, Survey, outline};
 /// Exits 0 if every partition is fully replicated, 10 if some replicas are down or reject writes but every
 /// partition is available, and 11 if reads or writes fail in any partition.
 ///
-/// --if-lost simulates losing more nodes, and shows which partitions would stay available and which would
-/// have no replica left.
+/// --if-lost simulates losing more nodes or whole zones, and shows which partitions would stay available and
+/// which would have no replica left. If a node and a zone have the same name, it means the node.
 #[derive(Debug, Args)]
 pub(super) struct Health {
     /// Read quorum [default: the bucket's, else the cluster's].
@@ -35,14 +36,15 @@ pub(super) struct Health {
     /// Use this bucket's settings [default: the cluster's].
     #[arg(short, long, value_name = "NAME")]
     bucket: Option<Name>,
-    /// Simulate the loss of these nodes.
-    #[arg(long, value_name = "NODE,...", value_delimiter = ',')]
+    /// Simulate the loss of these nodes or zones.
+    #[arg(long, value_name = "NODE_OR_ZONE,...", value_delimiter = ',')]
     if_lost: Vec<Name>,
 }
 
 /// What is known of the cluster, and what is asked of it.
 struct Question {
     demand: Demand,
+    quorums: Quorums,
     bucket: Option<Name>,
     nodes: Vec<NodeFacts>,
     ring: RingView,
@@ -79,11 +81,14 @@ impl Verb for Health {
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let within = app.global.timeout.unwrap_or(PATIENCE);
         let members = Members::find_within(app, within).await?;
-        let lost: Vec<NodeId> =
-            self.if_lost.iter().map(|name| Ok(members.member(name)?.node)).collect::<Result<_, Problem>>()?;
+        let mut lost = Vec::new();
+        for name in &self.if_lost {
+            lost.extend(lookup::node_or_zone(&members.view.nodes, name)?.iter().map(|node| node.node));
+        }
         let survey = Survey::take(app, &members).await?;
         let question = Question {
             demand: self.demand(&survey.map)?,
+            quorums: survey.facts.quorums(),
             bucket: self.bucket.clone(),
             nodes: facts(&survey, &lost),
             ring: RingView { ring_version: members.view.ring_version, partitions: survey.facts.ring },
@@ -123,9 +128,9 @@ fn facts(survey: &Survey, lost: &[NodeId]) -> Vec<NodeFacts> {
             .as_ref()
             .err()
             .cloned()
-            .or_else(|| survey.facts.is_shut_out(known).then(|| CUT_OFF.to_owned()));
+            .or_else(|| survey.is_cut_off(view.node).then(|| CUT_OFF.to_owned()));
         let mut node = NodeFacts::down(view.clone(), is_lost, error);
-        if !is_lost {
+        if !is_lost && !survey.isolated.contains(&view.node) {
             node.presence = presence;
         }
         if let (Ok(told), None) = (&known.told, &node.error) {
@@ -140,25 +145,31 @@ fn facts(survey: &Survey, lost: &[NodeId]) -> Vec<NodeFacts> {
     members.collect()
 }
 
-fn judged(ring: &RingView, nodes: &[NodeFacts], demand: Demand) -> Vec<PartitionHealth> {
+fn judged(ring: &RingView, nodes: &[NodeFacts], quorums: Quorums, demand: Demand) -> Vec<PartitionHealth> {
     let members: Vec<NodeId> = nodes.iter().map(|node| node.view.node).collect();
     let known = |node: NodeId| nodes.iter().find(|known| known.view.node == node);
     let presence = |node: NodeId| known(node).map_or(Presence::Down, |known| known.presence);
     let lacks = |node: NodeId, partition: PartitionId| {
         known(node).is_some_and(|known| known.lacking.contains(&partition))
     };
-    partitions(&ring.partitions, &members, presence, lacks, demand)
+    quorums.partitions(&ring.partitions, &members, presence, lacks, demand)
 }
 
 impl Question {
     fn partitions(&self) -> Vec<PartitionHealth> {
-        judged(&self.ring, &self.nodes, self.demand)
+        judged(&self.ring, &self.nodes, self.quorums, self.demand)
     }
 
     fn name_of(&self, node: NodeId) -> String {
         let known = self.nodes.iter().find(|known| known.view.node == node);
         known.map_or_else(|| node.to_string(), |known| known.view.name.to_string())
     }
+}
+
+/// How many of the members that vote on metadata changes are up, and how many there are.
+fn voters(nodes: &[NodeFacts]) -> (usize, usize) {
+    let voters = || nodes.iter().filter(|node| matches!(node.view.status, Status::Active | Status::Leaving));
+    (voters().filter(|node| node.presence != Presence::Down).count(), voters().count())
 }
 
 impl NodeFacts {

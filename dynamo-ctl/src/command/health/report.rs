@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use dynamo_client::health::{PartitionHealth, Presence, Service};
 
-use super::Question;
+use super::{Question, voters};
 use crate::prelude::*;
 
 /// How many partitions are named in one line.
@@ -30,6 +30,12 @@ pub(super) struct HealthHead {
     writable: usize,
     /// Partitions that take writes only because fallbacks stand in.
     writable_by_fallbacks: usize,
+    /// Partitions with a majority of their owners, which conditional writes need.
+    with_majority: usize,
+    /// Whether the cluster metadata can be changed.
+    metadata_majority: bool,
+    /// How many partitions have each other quorum than the cluster's, while N changes or is mixed.
+    other_quorums: BTreeMap<String, usize>,
     /// Partitions in which reads or writes fail.
     unavailable: usize,
     /// Partitions none of whose owners answers.
@@ -124,6 +130,14 @@ fn head(question: &Question, all: &[PartitionHealth]) -> HealthHead {
     let names_of = |is: &dyn Fn(&super::NodeFacts) -> bool| {
         nodes.iter().filter(|node| is(node)).map(|node| node.view.name.to_string()).collect()
     };
+    let (cluster, mut other_quorums) = (question.quorums.cluster(), BTreeMap::new());
+    for quorum in
+        all.iter().map(|partition| question.quorums.of(&partition.owners)).filter(|own| *own != cluster)
+    {
+        *other_quorums.entry(quorum.to_string()).or_default() += 1;
+    }
+    let longest = all.iter().map(|partition| partition.owners.len()).max().unwrap_or(0);
+    let (voters_up, voters) = voters(nodes);
     HealthHead {
         health: match (unavailable, whole) {
             (0, whole) if whole == all.len() && all.iter().all(|partition| partition.full.is_empty()) => {
@@ -132,7 +146,7 @@ fn head(question: &Question, all: &[PartitionHealth]) -> HealthHead {
             (0, _) => "degraded",
             _ => "unavailable",
         },
-        n: all.iter().map(|partition| partition.owners.len()).max().unwrap_or(0),
+        n: if other_quorums.is_empty() { longest } else { cluster.n().into() },
         r: question.demand.r,
         w: question.demand.w,
         strict: question.demand.strict,
@@ -142,6 +156,9 @@ fn head(question: &Question, all: &[PartitionHealth]) -> HealthHead {
         readable: of(&|partition| partition.reads == Service::Owners),
         writable: of(&|partition| partition.writes == Service::Owners),
         writable_by_fallbacks: of(&|partition| partition.writes == Service::Fallbacks),
+        with_majority: of(&PartitionHealth::has_majority),
+        metadata_majority: voters_up * 2 > voters,
+        other_quorums,
         unavailable,
         without_copy: of(&|partition| partition.live() == 0),
         live_owners_least: all.iter().map(PartitionHealth::live).min().unwrap_or(0),
@@ -231,6 +248,8 @@ fn lines(head: &HealthHead) -> Vec<String> {
     let bucket = head.bucket.as_ref().map_or_else(String::new, |bucket| format!("bucket {bucket}  "));
     let strict = if head.strict { "  strict" } else { "" };
     let mut lines = vec![format!("{}  {bucket}N={n} R={r} W={w}{strict}  Q={partitions}", head.health)];
+    let others = head.other_quorums.iter();
+    lines.extend(others.map(|(quorum, some)| format!("{some} of {partitions} partitions have {quorum}")));
     if !head.if_lost.is_empty() {
         lines.push(format!("if {} were lost:", head.if_lost.join(", ")));
     }
@@ -255,6 +274,11 @@ fn lines(head: &HealthHead) -> Vec<String> {
         });
     }
     if head.zones.len() > 1 {
+        let metadata = if head.metadata_majority { "available" } else { "no majority" };
+        lines.push(format!(
+            "conditional writes: {} partitions   metadata changes: {metadata}",
+            of(head.with_majority)
+        ));
         let zone = |zone: &Zone| {
             let partitions = count(zone.partitions_live as u64, "partition");
             format!("{} {}/{} up, {partitions}", zone.name, zone.nodes_up, zone.nodes)
@@ -299,7 +323,8 @@ impl Item for Group {
 mod tests {
     use std::collections::BTreeSet;
 
-    use dynamo_client::health::Demand;
+    use dynamo_client::health::{Demand, Quorums};
+    use shared::quorum::Quorum;
 
     use super::super::NodeFacts;
     use super::*;
@@ -324,6 +349,7 @@ mod tests {
         };
         Question {
             demand: Demand { r: 2, w: 2, strict: false },
+            quorums: Quorums::new(Quorum::DEFAULT, 4),
             bucket: None,
             nodes: (1..=4).map(node).collect(),
             ring: sample::ring(),

@@ -1,13 +1,13 @@
-//! Whether a node can be stopped without losing a quorum.
+//! Whether nodes can be stopped together without losing a quorum.
 
-use dynamo_client::health::{Demand, PartitionHealth, Presence, Service, partitions};
-use shared::wire::cluster::NodeView;
+use dynamo_client::health::{Demand, PartitionHealth, Presence, Service};
+use shared::wire::cluster::RingView;
 
-use super::facts;
+use super::{facts, judged, voters};
 use crate::prelude::*;
 use crate::survey::Survey;
 
-/// Why a node cannot be stopped now.
+/// Why the nodes cannot be stopped now.
 pub(in crate::command) struct QuorumLoss {
     /// Which requests would fail.
     pub(in crate::command) effect: String,
@@ -18,7 +18,11 @@ pub(in crate::command) struct QuorumLoss {
 }
 
 /// Checks the quorums of the cluster and of every bucket. Draining members count as stopped, because they may stop at any moment.
-pub(in crate::command) fn if_stopped(survey: &Survey, node: &NodeView) -> Option<QuorumLoss> {
+pub(in crate::command) fn if_stopped(
+    survey: &Survey,
+    stopping: &[NodeId],
+    needs_majorities: bool,
+) -> Option<QuorumLoss> {
     let ring = &survey.facts.ring;
     if ring.is_empty() {
         let effect = "its quorums are unknown, because no member returned the ring".to_owned();
@@ -27,7 +31,7 @@ pub(in crate::command) fn if_stopped(survey: &Survey, node: &NodeView) -> Option
     let draining =
         survey.facts.nodes.iter().filter(|other| other.told.as_ref().is_ok_and(|told| told.drain.is_some()));
     let draining: Vec<NodeId> =
-        draining.map(|other| other.node).filter(|other| *other != node.node).collect();
+        draining.map(|other| other.node).filter(|other| !stopping.contains(other)).collect();
     let nodes = facts(survey, &draining);
     let members: Vec<NodeId> = nodes.iter().map(|member| member.view.node).collect();
     let member = |id| nodes.iter().find(|member| member.view.node == id);
@@ -40,15 +44,15 @@ pub(in crate::command) fn if_stopped(survey: &Survey, node: &NodeView) -> Option
             })
         };
         demands(&survey.map).into_iter().find_map(|(bucket, demand)| {
-            let [before, after] = [None, Some(node.node)].map(|stopped| {
+            let [before, after] = [&[], stopping].map(|stopped| {
                 let presence = |id| {
                     member(id)
-                        .filter(|_| Some(id) != stopped)
+                        .filter(|_| !stopped.contains(&id))
                         .map_or(Presence::Down, |member| member.presence)
                 };
-                partitions(ring, &members, presence, lacks, demand)
+                survey.facts.quorums().partitions(ring, &members, presence, lacks, demand)
             });
-            let (requests, failing) = failures(node.node, &before, &after)?;
+            let (requests, failing) = failures(stopping, &before, &after)?;
             let scope = bucket.map(|name| format!(" of bucket {name}")).unwrap_or_default();
             Some(format!(
                 "{requests} would fail in {failing} of {} partitions{scope} (N={} R={} W={})",
@@ -59,7 +63,7 @@ pub(in crate::command) fn if_stopped(survey: &Survey, node: &NodeView) -> Option
             ))
         })
     };
-    let causes = nodes.iter().filter(|other| other.view.node != node.node).filter_map(|other| {
+    let causes = nodes.iter().filter(|other| !stopping.contains(&other.view.node)).filter_map(|other| {
         let state = match other.presence {
             _ if other.is_lost => "is draining",
             Presence::Down => "is down",
@@ -69,11 +73,25 @@ pub(in crate::command) fn if_stopped(survey: &Survey, node: &NodeView) -> Option
         };
         Some(format!("{} {state}", other.view.name))
     });
+    let majority = needs_majorities.then(|| majority_loss(survey, stopping, &draining)).flatten();
     Some(QuorumLoss {
-        effect: effect(false)?,
+        is_transient: effect(true).is_none() && majority.is_none(),
+        effect: effect(false).or(majority)?,
         causes: causes.collect(),
-        is_transient: effect(true).is_none(),
     })
+}
+
+/// Conditional writes and metadata changes need majorities, whatever R and W are.
+fn majority_loss(survey: &Survey, stopping: &[NodeId], draining: &[NodeId]) -> Option<String> {
+    let nodes = facts(survey, &[stopping, draining].concat());
+    let ring = RingView { ring_version: 0, partitions: survey.facts.ring.clone() };
+    let all = judged(&ring, &nodes, survey.facts.quorums(), survey.facts.demand());
+    let (up, voters) = voters(&nodes);
+    match all.iter().filter(|partition| !partition.has_majority()).count() {
+        0 if up * 2 > voters => None,
+        0 => Some(format!("metadata changes would fail, with {up} of {voters} voting members up")),
+        failing => Some(format!("conditional writes would fail in {failing} of {} partitions", all.len())),
+    }
 }
 
 /// The cluster's quorums, then each different one of a bucket.
@@ -93,15 +111,15 @@ fn demands(map: &ClusterMap) -> Vec<(Option<&Name>, Demand)> {
     demands
 }
 
-/// What fails without `node`, and in how many partitions. An outage that it has no part in is left out.
+/// What fails without these nodes, and in how many partitions. An outage that they have no part in is left out.
 fn failures(
-    node: NodeId,
+    stopping: &[NodeId],
     before: &[PartitionHealth],
     after: &[PartitionHealth],
 ) -> Option<(&'static str, usize)> {
     let (mut reads, mut writes, mut failing) = (false, false, 0);
     for (before, after) in before.iter().zip(after) {
-        let is_owner = after.owners.contains(&node);
+        let is_owner = after.owners.iter().any(|owner| stopping.contains(owner));
         let loses_reads = after.reads == Service::Refused && is_owner;
         let loses_writes =
             after.writes == Service::Refused && (is_owner || before.writes != Service::Refused);

@@ -3,10 +3,15 @@
 mod heat;
 mod report;
 
+use std::collections::BTreeMap;
+
 use clap::ValueEnum;
 use dynamo_client::census;
+use dynamo_client::zones::{Observation, Topology};
+use futures_util::future::join_all;
 use shared::quorum::Quorum;
 use shared::wire::cluster::NodeView;
+use shared::wire::control::{Query, Report};
 use shared::wire::telemetry::{Resolution, Sample, Since, Start};
 
 use crate::prelude::*;
@@ -22,7 +27,8 @@ const SECONDS_KEPT: Duration = Duration::from_mins(15);
 ///
 /// Times are measured at the coordinator, from the start of the request. Rank 1 is the first replica to
 /// respond; the rank marked `quorum` completes a request at the cluster's default R or W. DECIDED shows how
-/// often a replica's response completed the quorum.
+/// often a replica's response completed the quorum. NET P50 and NET P99, in -o wide, are a replica's times without
+/// the round trip between zones. The slowest replica is chosen by them.
 ///
 /// Nodes keep 15 minutes of history at 1s resolution and 6 hours at 10s; the latter overstates latency by at
 /// most 1/32. Exits 3 if a member does not respond.
@@ -59,6 +65,7 @@ struct Memories {
     /// By coordinator.
     nodes: Vec<(NodeView, Vec<Sample>)>,
     names: Vec<(NodeId, String)>,
+    topology: Topology,
 }
 
 impl Verb for Latency {
@@ -94,7 +101,8 @@ impl Verb for Latency {
         }
         let names = members.view.nodes.iter().map(|node| (node.node, node.name.to_string())).collect();
         let quorum = members.view.quorum;
-        let memories = Memories { quorum, from_ms, to_ms, resolution, nodes: remembered, names };
+        let topology = topology(&members, remembered.iter().map(|(node, _)| node)).await;
+        let memories = Memories { quorum, from_ms, to_ms, resolution, nodes: remembered, names, topology };
         report::print(&mut app.output, &memories, self.by, &silent)?;
         match silent.into_iter().next() {
             None => Ok(Exit::Ok),
@@ -105,6 +113,23 @@ impl Verb for Latency {
             }
         }
     }
+}
+
+/// The distances between zones, as these coordinators measure them.
+async fn topology(members: &Members, coordinators: impl Iterator<Item = &NodeView>) -> Topology {
+    let has_zones = |node: &&NodeView| members.members().any(|other| other.zone != node.zone);
+    let ask = async |node: &NodeView| match members.observer().query(node.address, &Query::Node).await {
+        Ok(Report::Node(report)) => Some((node.node, report.peers)),
+        _ => None,
+    };
+    let links: BTreeMap<_, _> =
+        join_all(coordinators.filter(has_zones).map(ask)).await.into_iter().flatten().collect();
+    let mut observed: Vec<_> =
+        members.members().map(|node| Observation::new(node.node, &node.name, &node.zone)).collect();
+    for member in &mut observed {
+        member.links = links.get(&member.node).map_or(&[], Vec::as_slice);
+    }
+    Topology::of(&observed)
 }
 
 impl Memories {

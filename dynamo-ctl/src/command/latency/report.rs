@@ -1,5 +1,7 @@
 //! Prints latency percentiles and heat maps.
 
+use std::collections::BTreeMap;
+
 use shared::wire::telemetry::{AnswerSample, Histogram, OperationSample, PeerSample, Sample};
 
 use super::heat::{Heat, heat};
@@ -59,6 +61,9 @@ pub(super) struct LatencyRow {
     decided: Option<u64>,
     /// The same in thousandths of all.
     decided_permille: Option<u64>,
+    /// Of a replica: percentiles without the round trip between zones. Responses from an unknown distance are left out.
+    net_p50_us: Option<u32>,
+    net_p99_us: Option<u32>,
 }
 
 impl LatencyRow {
@@ -79,6 +84,8 @@ impl LatencyRow {
             is_quorum: false,
             decided: None,
             decided_permille: None,
+            net_p50_us: None,
+            net_p99_us: None,
         }
     }
 
@@ -180,16 +187,32 @@ fn rows(memories: &Memories, operation: &Operation, by: Option<By>) -> Vec<Laten
         }));
     }
     if wants(By::Replica) {
-        rows.extend(replicas(memories, operation, &all.peers));
+        let mut net = BTreeMap::<NodeId, Histogram>::new();
+        for ((coordinator, _), (_, sum)) in memories.nodes.iter().zip(&sums) {
+            for peer in &sum.peers {
+                let times = &(operation.of_peer)(peer).latencies;
+                if let Some(times) = memories.topology.without_distance(coordinator.node, peer.node, times) {
+                    net.entry(peer.node).or_default().absorb(&times);
+                }
+            }
+        }
+        rows.extend(replicas(memories, operation, &all.peers, &net));
     }
     rows
 }
 
-fn replicas(memories: &Memories, operation: &Operation, peers: &[PeerSample]) -> Vec<LatencyRow> {
+fn replicas(
+    memories: &Memories,
+    operation: &Operation,
+    peers: &[PeerSample],
+    net: &BTreeMap<NodeId, Histogram>,
+) -> Vec<LatencyRow> {
     let decided: u64 = peers.iter().map(|peer| (operation.of_peer)(peer).decided).sum();
     let row = |(node, answers): (NodeId, &AnswerSample)| LatencyRow {
         decided: Some(answers.decided),
         decided_permille: (answers.decided * 1000).checked_div(decided),
+        net_p50_us: net.get(&node).and_then(|times| times.quantile_us(500_000)),
+        net_p99_us: net.get(&node).and_then(|times| times.quantile_us(990_000)),
         ..LatencyRow::new(operation.name, "replica", memories.name_of(node), &answers.latencies)
     };
     let answered = peers.iter().map(|peer| (peer.node, (operation.of_peer)(peer)));
@@ -204,14 +227,15 @@ fn in_words(operation: &Operation, rows: &[LatencyRow]) -> Option<String> {
     let replicas =
         || rows.iter().filter(|row| row.operation == operation.name && row.by == "replica" && row.count > 0);
     let deciding = replicas().max_by_key(|row| row.decided)?;
-    let slowest = replicas().max_by_key(|row| row.p99_us)?;
+    let slowest = replicas().max_by_key(|row| row.net_p99_us)?;
+    let net = if slowest.net_p99_us == slowest.p99_us { "" } else { " without the round trip between zones" };
     Some(format!(
-        "{}s: {} completes {} of quorums, {} is the slowest replica (p99 {})",
+        "{}s: {} completes {} of quorums, {} is the slowest replica (p99 {}{net})",
         operation.name,
         deciding.name,
         units::percent(deciding.decided_permille.unwrap_or(0)),
         slowest.name,
-        millis_truncated(slowest.p99_us)
+        millis_truncated(slowest.net_p99_us)
     ))
 }
 
@@ -235,6 +259,8 @@ impl Item for LatencyRow {
         Column::new("P99.9", |row| cell(millis_truncated(row.p999_us))),
         Column::new("MAX", |row| cell(millis_truncated(row.max_us))),
         Column::new("DECIDED", |row| or_dash(row.decided_permille.map(units::percent))),
+        Column::wide("NET P50", |row| cell(millis_truncated(row.net_p50_us))),
+        Column::wide("NET P99", |row| cell(millis_truncated(row.net_p99_us))),
     ];
 
     fn name(&self) -> String {
@@ -244,7 +270,9 @@ impl Item for LatencyRow {
 
 #[cfg(test)]
 pub(super) mod tests {
+    use dynamo_client::zones::{Observation, Topology};
     use shared::quorum::Quorum;
+    use shared::wire::node::PeerLink;
     use shared::wire::telemetry::Resolution;
 
     use super::*;
@@ -281,7 +309,30 @@ pub(super) mod tests {
                 (view.nodes[1].clone(), vec![sample(1, &[(2_000, 100)])]),
             ],
             names: view.nodes.iter().map(|node| (node.node, node.name.to_string())).collect(),
+            topology: Topology::default(),
         }
+    }
+
+    #[test]
+    fn a_distant_replica_is_not_the_slowest() {
+        let mut memories = memories();
+        let far = AnswerSample { latencies: Histogram::new(vec![(81_000, 100)]).unwrap(), decided: 0 };
+        memories.nodes[0].1[0].peers.push(PeerSample {
+            node: NodeId(3),
+            gets: far,
+            puts: AnswerSample::default(),
+        });
+        let mut links = [PeerLink::new(NodeId(3), String::new())];
+        links[0].base_rtt_us = Some(80_000);
+        let [a, b] = ["a", "b"].map(|zone| zone.parse::<Name>().unwrap());
+        let mut members =
+            [(1, &a), (2, &a), (3, &b)].map(|(node, zone)| Observation::new(NodeId(node), zone, zone));
+        members[0].links = &links;
+        memories.topology = Topology::of(&members);
+        let [gets, _] = operations(&memories);
+        let rows = rows(&memories, &gets, Some(By::Replica));
+        assert_eq!((rows[2].p99_us, rows[2].net_p99_us), (Some(81_000), Some(1_000)));
+        assert!(in_words(&gets, &rows).unwrap().ends_with("node-2 is the slowest replica (p99 9.00ms)"));
     }
 
     #[test]

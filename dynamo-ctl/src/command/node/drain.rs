@@ -1,19 +1,24 @@
-//! `node drain`: moves traffic away from a node before it is stopped.
+//! `node drain`: moves traffic away from a node or a zone before it is stopped.
 
+use std::fmt;
+
+use futures_util::future::join_all;
 use shared::wire::admin::{Admin, Done};
 use shared::wire::cluster::{NodeView, Status};
 use shared::wire::look::NodeStatus;
 
 use crate::command::health::stop::{QuorumLoss, if_stopped};
+use crate::lookup;
 use crate::members::{not_done_by, strange};
 use crate::poll::Poller;
 use crate::prelude::*;
-use crate::survey::Survey;
+use crate::survey::{PATIENCE, Survey};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+const NODES_SHOWN: usize = 5;
 
-/// Move traffic away from a node, so that it can be stopped without disruption.
+/// Move traffic away from a node or a zone, so that it can be stopped without disruption.
 ///
 /// The node keeps its data, still responds, and counts towards quorums, but clients and peers prefer other
 /// nodes. It forwards requests, serves as a fallback only if no other node can, and delivers its hints. Its
@@ -23,13 +28,19 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// draining nodes count as stopped. If a node is still catching up after a restart, this waits for it for up
 /// to --timeout.
 ///
+/// A zone is drained as a whole, and the check assumes that all its nodes stop at once. It also requires the
+/// majorities for conditional writes and metadata changes. Nodes that do not respond are skipped.
+///
 /// The command returns when the node is idle, or exits 8 if it is still busy after --timeout. Restarting the
 /// node or running --undo ends the drain.
 #[derive(Debug, Args)]
 pub(super) struct NodeDrain {
-    /// The node, by name or id.
-    #[arg(value_name = "NODE")]
-    node: Name,
+    /// The node, by name or id, or the zone.
+    #[arg(value_name = "NODE_OR_ZONE", required_unless_present = "zone")]
+    node: Option<Name>,
+    /// The zone, even if a node has the same name.
+    #[arg(long, value_name = "ZONE", conflicts_with = "node")]
+    zone: Option<Name>,
     /// End the drain.
     #[arg(long)]
     undo: bool,
@@ -51,69 +62,101 @@ impl Verb for NodeDrain {
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let members = Members::find(app).await?;
-        let node = members.member(&self.node)?.clone();
-        if !matches!(node.status, Status::Joining | Status::Active | Status::Leaving) {
-            return Err(Problem::new(
-                Exit::Refused,
-                "not-a-member",
-                format!("{} is not a member", node.name),
-            )
-            .into());
-        }
-        let status = members.observer().status(node.address).await;
-        let mut status = status.map_err(|error| not_done_by(&node.name, error))?;
-        let mut loss = self.check(app, &node, "nothing was changed").await?;
-        if loss.is_none() {
-            warn_of_others(app, &members, &node, self.undo);
+        let target = self.target(&members)?;
+        let (nodes, mut statuses) = responding(app, &members, &target).await?;
+        let mut loss = self.check(app, &target, "nothing was changed").await?;
+        if loss.is_none() && !self.undo {
+            warn_of_others(app, &members, &target);
         }
         if !self.dry_run {
-            let change = Admin::Drain { drain: !self.undo };
-            let answer = members.change_each(app, std::slice::from_ref(&node), &change).await?.pop();
-            let Done::Begun = answer.unwrap_or_else(|| Err(strange()))? else { return Err(strange().into()) };
-            status = if self.undo { status } else { self.wait(app, &members, &node, status).await };
+            for answer in members.change_each(app, &nodes, &Admin::Drain { drain: !self.undo }).await? {
+                let Done::Begun = answer.map_err(|problem| target.partly_done(problem))? else {
+                    return Err(strange().into());
+                };
+            }
+            if !self.undo {
+                wait(app, &members, &target, &nodes, &mut statuses).await;
+            }
             // Another node may have failed, or been drained by someone else, since the first check.
-            loss = self.check(app, &node, "it stays drained until --undo").await?;
+            loss = self.check(app, &target, "it stays drained until --undo").await?;
         }
         if let Some(loss) = &loss {
-            app.output.note(&format!("if {} stops, {}", node.name, loss.effect));
+            app.output.note(&format!("if {target} stops, {}", loss.effect));
         }
-        let drained = Drained::new(self, &status);
+        let drained = Drained::new(self, &target, &statuses);
         let is_finished = self.undo || self.dry_run || drained.is_over;
         let left = format!(
             "requests in flight: {}; {} to deliver",
             drained.coordinating,
             count(drained.hints, "hint")
         );
-        app.output.fact(
-            "drain",
-            drained,
-            self.lines(&node.name, &status, loss.is_none()),
-            node.name.as_str(),
-        )?;
+        let line = self.line(&target, &drained, loss.is_none());
+        let names = drained.nodes.join("\n");
+        app.output.fact("drain", drained, vec![line], &names)?;
         if is_finished {
             return Ok(Exit::Ok);
         }
-        Err(Problem::new(Exit::NotFinished, "not-finished", format!("{} is not drained yet", node.name))
+        Err(Problem::new(Exit::NotFinished, "not-finished", format!("{target} is not drained yet"))
             .because(left)
-            .try_this(format!(
-                "run `dynamo-ctl node drain {}` again to keep waiting, or add --undo to cancel",
-                node.name
-            ))
+            .try_this(format!("run `{}` again to keep waiting, or add --undo to cancel", target.command()))
             .into())
     }
 }
 
+/// A node, or all members of a zone.
+struct Target {
+    name: Name,
+    is_zone: bool,
+    nodes: Vec<NodeView>,
+}
+
+impl Target {
+    fn command(&self) -> String {
+        format!("dynamo-ctl node drain {}{}", if self.is_zone { "--zone " } else { "" }, self.name)
+    }
+
+    fn partly_done(&self, problem: Problem) -> Problem {
+        if !self.is_zone {
+            return problem;
+        }
+        problem.try_this(format!(
+            "the other nodes of {self} may have changed; repeat the command, or run `{} --undo`",
+            self.command()
+        ))
+    }
+}
+
+impl fmt::Display for Target {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{}", if self.is_zone { "zone " } else { "" }, self.name)
+    }
+}
+
 impl NodeDrain {
-    /// Fails if stopping the node would lose a quorum. With --force, returns the loss instead.
-    async fn check(&self, app: &mut App, node: &NodeView, outcome: &str) -> Result<Option<QuorumLoss>, Stop> {
+    fn target(&self, members: &Members) -> Result<Target, Problem> {
+        let (all, typed) =
+            (&members.view.nodes, self.zone.as_ref().or(self.node.as_ref()).ok_or_else(strange)?);
+        let is_zone = self.zone.is_some() || lookup::is_zone(all, typed);
+        let nodes = if is_zone { lookup::zone(all, typed)? } else { lookup::node_or_zone(all, typed)? };
+        let name = nodes.first().filter(|_| !is_zone).map_or(typed, |node| &node.name).clone();
+        if nodes.iter().any(|node| !matches!(node.status, Status::Joining | Status::Active | Status::Leaving))
+        {
+            return Err(Problem::new(Exit::Refused, "not-a-member", format!("{name} is not a member")));
+        }
+        Ok(Target { name, is_zone, nodes: nodes.into_iter().cloned().collect() })
+    }
+
+    /// Fails if stopping the target would lose a quorum. With --force, returns the loss instead.
+    async fn check(&self, app: &mut App, target: &Target, outcome: &str) -> Result<Option<QuorumLoss>, Stop> {
         if self.undo {
             return Ok(None);
         }
+        let stopping: Vec<NodeId> = target.nodes.iter().map(|node| node.node).collect();
         let poller = Poller::new(CHECK_INTERVAL, Some(app.timeout()));
         let QuorumLoss { effect, causes, .. } = loop {
             let members = Members::find(app).await?;
             let survey = Survey::take(app, &members).await?;
-            match if_stopped(&survey, node) {
+            match if_stopped(&survey, &stopping, target.is_zone) {
                 Some(loss) if !self.force => {
                     if !loss.is_transient || !poller.again().await {
                         break loss;
@@ -130,57 +173,98 @@ impl NodeDrain {
                 "return those nodes to service first (see `dynamo-ctl doctor`); --force accepts the outage",
             )
         };
-        let error = format!("{} cannot be stopped without losing a quorum; {outcome}", node.name);
+        let error = format!("{target} cannot be stopped without losing a quorum; {outcome}");
         Err(Problem::new(Exit::Refused, "refused", error).because(cause).try_this(advice).into())
     }
 
-    async fn wait(&self, app: &mut App, members: &Members, node: &NodeView, first: NodeStatus) -> NodeStatus {
-        let come_back = format!(
-            "{} is still draining; cancel with `dynamo-ctl node drain {} --undo`",
-            node.name, node.name
-        );
-        app.if_interrupted = Some(come_back);
-        let poller = Poller::new(POLL_INTERVAL, Some(app.timeout()));
-        let mut last = first;
-        loop {
-            if let Ok(status) = members.observer().status(node.address).await {
-                last = status;
-            }
-            if last.drain.is_some_and(|drain| drain.is_drained()) || !poller.again().await {
-                break;
-            }
-        }
-        app.if_interrupted = None;
-        last
-    }
-
-    fn lines(&self, name: &Name, status: &NodeStatus, is_safe: bool) -> Vec<String> {
-        let kept = status.store.hints;
-        let stay = if kept == 0 {
-            String::new()
+    fn line(&self, target: &Target, drained: &Drained, is_safe: bool) -> String {
+        let kept = count(drained.hints_kept, "hint");
+        let name = if target.is_zone {
+            format!("{target} ({})", few(&drained.nodes, NODES_SHOWN))
         } else {
-            format!("; it still holds {} for unreachable members", count(kept, "hint"))
+            target.to_string()
         };
-        vec![match (self.dry_run, self.undo, status.drain) {
-            (true, true, _) => format!("would return {name} to service"),
-            (true, false, _) => {
-                format!("would drain {name}, which holds {}", count(kept, "hint"))
-            }
-            (false, true, _) => format!("{name} is back in service"),
-            (false, false, Some(drain)) if drain.is_drained() => {
+        match (self.dry_run, self.undo) {
+            (true, true) => format!("would return {name} to service"),
+            (true, false) => format!("would drain {name}, which holds {kept}"),
+            (false, true) => format!("{name} is back in service"),
+            (false, false) if drained.is_over => {
                 let verdict = if is_safe { "it can be stopped" } else { "stopping it will cause an outage" };
+                let stay = match drained.hints_kept {
+                    0 => String::new(),
+                    _ => format!("; it still holds {kept} for unreachable members"),
+                };
                 format!("{name} is drained: {verdict}{stay}")
             }
-            (false, false, _) => format!("{name} is draining"),
-        }]
+            (false, false) => format!("{name} is draining"),
+        }
     }
 }
 
+/// The target's nodes that respond, with their statuses. Fails if none does.
+async fn responding(
+    app: &mut App,
+    members: &Members,
+    target: &Target,
+) -> Result<(Vec<NodeView>, Vec<NodeStatus>), Problem> {
+    let ask = |node: &NodeView| {
+        let (observer, address) = (members.observer().clone(), node.address);
+        // A zone's nodes that are known to be down must not cost the whole timeout.
+        let observer =
+            if target.is_zone && is_away(node) { observer.with_timeout(PATIENCE) } else { observer };
+        async move { observer.status(address).await }
+    };
+    let (mut up, mut silent) = (Vec::new(), Vec::new());
+    for (node, answer) in target.nodes.iter().zip(join_all(target.nodes.iter().map(ask)).await) {
+        match answer {
+            Ok(status) => up.push((node.clone(), status)),
+            Err(error) => silent.push((&node.name, error)),
+        }
+    }
+    if up.is_empty() {
+        return Err(silent.pop().map_or_else(strange, |(_, error)| not_done_by(target, error)));
+    }
+    silent.iter().for_each(|(name, _)| app.output.note(&format!("skipping {name}, which does not respond")));
+    Ok(up.into_iter().unzip())
+}
+
+/// Updates `statuses` until all nodes are drained, or the timeout.
+async fn wait(
+    app: &mut App,
+    members: &Members,
+    target: &Target,
+    nodes: &[NodeView],
+    statuses: &mut [NodeStatus],
+) {
+    app.if_interrupted =
+        Some(format!("{target} is still draining; cancel with `{} --undo`", target.command()));
+    let addresses: Vec<_> = nodes.iter().map(|node| node.address).collect();
+    let poller = Poller::new(POLL_INTERVAL, Some(app.timeout()));
+    loop {
+        let answers = join_all(addresses.iter().map(|address| members.observer().status(*address))).await;
+        for (last, answer) in statuses.iter_mut().zip(answers) {
+            if let Ok(status) = answer {
+                *last = status;
+            }
+        }
+        if statuses.iter().all(is_drained) || !poller.again().await {
+            break;
+        }
+    }
+    app.if_interrupted = None;
+}
+
+fn is_drained(status: &NodeStatus) -> bool {
+    status.drain.is_some_and(|drain| drain.is_drained())
+}
+
 /// Two at a time leave some partitions to one owner that works.
-fn warn_of_others(app: &mut App, members: &Members, node: &NodeView, is_undone: bool) {
-    let is_spared = |other: &&NodeView| other.node != node.node && (other.is_draining || is_away(other));
+fn warn_of_others(app: &mut App, members: &Members, target: &Target) {
+    let is_spared = |other: &&NodeView| {
+        target.nodes.iter().all(|node| node.node != other.node) && (other.is_draining || is_away(other))
+    };
     let others: Vec<&str> = members.members().filter(is_spared).map(|other| other.name.as_str()).collect();
-    if !others.is_empty() && !is_undone {
+    if !others.is_empty() {
         let others = others.join(", ");
         app.output.note(&format!("capacity is already reduced; draining or unreachable: {others}"));
     }
@@ -195,7 +279,12 @@ fn is_away(node: &NodeView) -> bool {
 #[derive(Debug, Serialize)]
 struct Drained {
     dry_run: bool,
+    /// The node or zone, as it was typed.
     node: String,
+    /// Null for a single node.
+    zone: Option<String>,
+    /// The nodes that the other fields sum up.
+    nodes: Vec<String>,
     /// Whether it leaves its work to others.
     draining: bool,
     /// Whether nothing is left to wait for.
@@ -210,16 +299,19 @@ struct Drained {
 }
 
 impl Drained {
-    fn new(asked: &NodeDrain, status: &NodeStatus) -> Self {
-        let drain = status.drain.filter(|_| !asked.undo || asked.dry_run);
+    fn new(asked: &NodeDrain, target: &Target, statuses: &[NodeStatus]) -> Self {
+        let is_undone = asked.undo && !asked.dry_run;
+        let drains = || statuses.iter().filter(|_| !is_undone).filter_map(|status| status.drain);
         Self {
             dry_run: asked.dry_run,
-            node: asked.node.to_string(),
-            draining: drain.is_some(),
-            is_over: drain.is_some_and(|drain| drain.is_drained()),
-            coordinating: drain.map_or(0, |drain| drain.coordinating),
-            hints: drain.map_or(0, |drain| drain.hints),
-            hints_kept: status.store.hints,
+            node: asked.node.as_ref().unwrap_or(&target.name).to_string(),
+            zone: target.is_zone.then(|| target.name.to_string()),
+            nodes: statuses.iter().map(|status| status.whoami.name.to_string()).collect(),
+            draining: drains().next().is_some(),
+            is_over: !is_undone && statuses.iter().all(is_drained),
+            coordinating: drains().map(|drain| drain.coordinating).sum(),
+            hints: drains().map(|drain| drain.hints).sum(),
+            hints_kept: statuses.iter().map(|status| status.store.hints).sum(),
         }
     }
 }

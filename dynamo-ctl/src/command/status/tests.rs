@@ -122,16 +122,7 @@ fn result_of(
         }
     }
     let facts = evidence.facts(NOW_MS, &Thresholds::default(), &Viewpoint::default()).unwrap();
-    document(
-        &Survey {
-            map: map(),
-            nodes,
-            statuses,
-            findings: evidence.diagnose_facts(&facts, &Criteria::default()),
-            facts,
-        },
-        &view,
-    )
+    document(&Survey::of(&evidence, facts, &Criteria::default(), map(), nodes, statuses), &view)
 }
 
 fn printed(answers: Answers<NodeStatus>, format: Format) -> String {

@@ -64,6 +64,14 @@ impl Fixture {
         fixture
     }
 
+    /// A cluster that `dynamo-node dev` starts with these arguments.
+    pub(crate) fn of(arguments: &[&str]) -> Self {
+        let lab = Lab::new();
+        let fixture = Self { cluster: lab.dev(arguments), lab, provoked: Vec::new() };
+        fixture.await_healthy();
+        fixture
+    }
+
     pub(crate) fn await_healthy(&self) {
         let whole = ".health == \"healthy\" and ([.uncompared[]] | add // 0) == 0";
         self.patient(&["health", "--until", whole, "--watch=200ms", "--timeout", LONG]).expect_code(0);

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::fixture::{Fixture, Found, append};
 
 /// A busy test machine is not the incident, and one incident's errors should clear before the next.
-const THRESHOLDS: &str =
+pub(super) const THRESHOLDS: &str =
     "[thresholds]\nlate = \"1h\"\nobjective = \"1h\"\nslow-least = \"1h\"\nerrors-quiet = \"8s\"\n";
 
 impl Fixture {

@@ -68,5 +68,5 @@ fn one_replica_fails_no_check_until_the_cluster_grows() {
     lab.ctl(&["node", "list", "--until", ".items | length == 2", "--timeout", LONG]).expect_code(0);
     lab.ctl(&["node", "join", "node-2"]).expect_code(0);
     lab.ctl(&["plan", "commit", "--yes"]).expect_code(0);
-    assert!(doctor(10).text().contains("`restore` into a new cluster"));
+    assert!(doctor(10).text().contains("cluster set --replicas 3"));
 }

@@ -8,6 +8,7 @@
 //! | `quorums` | nodes die, and come back |
 //! | `change` | the ring changes, and a member is shut out |
 //! | `rot` | disks lose, keep and bring back what they should not |
+//! | `zones` | a distant zone is drained, cut off and healed |
 //! | `clients`, `maintenance`, `network` | incidents that `dynamo-top` must name too, checked by `incident` |
 
 mod calm;
@@ -19,13 +20,14 @@ mod maintenance;
 mod network;
 mod quorums;
 mod rot;
+mod zones;
 
 use std::collections::BTreeSet;
 
 use dynamo_client::findings::Check;
 
 /// What is not provoked here, with the reason.
-const NOT_PROVOKED: [(Check, &str); 7] = [
+const NOT_PROVOKED: [(Check, &str); 8] = [
     (Check::OwnClock, "it befalls the tool, not the cluster: `calm` looks for it in its own way"),
     (
         Check::Failures,
@@ -34,6 +36,10 @@ const NOT_PROVOKED: [(Check, &str); 7] = [
     (
         Check::AllDown,
         "for `doctor` it is an error, which `quorums` has; the screens of `dynamo-top` have the finding",
+    ),
+    (
+        Check::MixedReplication,
+        "it depends on where a cancellation catches an operation: the client's unit tests have it",
     ),
     (Check::Notice, "only `dynamo-top` has it"),
     (Check::Upgrade, "it takes the programs of an earlier release: `releases.rs` has them"),
@@ -52,6 +58,7 @@ fn every_finding_there_is_has_a_scene_that_provokes_it() {
         clients::PROVOKES,
         maintenance::PROVOKES,
         network::PROVOKES,
+        zones::PROVOKES,
     ]
     .concat();
     let provoked: BTreeSet<Check> = scenes.into_iter().collect();

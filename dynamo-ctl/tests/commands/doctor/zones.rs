@@ -1,0 +1,60 @@
+//! Three distant zones of two nodes each.
+
+use dynamo_client::findings::Check;
+
+use super::fixture::{Fixture, LONG, append};
+use super::incident::THRESHOLDS;
+
+pub(crate) const PROVOKES: &[Check] = &[Check::ZoneDown, Check::ZoneIsolated];
+
+fn three_zones() -> Fixture {
+    let fixture = Fixture::of(&["--nodes", "6", "--zones", "3", "--latency", "10ms", "--partitions", "16"]);
+    append(&fixture.lab.config_home().join("dynamo/config.toml"), THRESHOLDS);
+    fixture
+}
+
+fn await_status(fixture: &Fixture, condition: &str) {
+    fixture.patient(&["status", "--until", condition, "--watch=200ms", "--timeout", LONG]).expect_code(0);
+}
+
+#[test]
+fn a_zone_that_is_cut_off_is_one_finding_from_either_side() {
+    let mut fixture = three_zones();
+    await_status(&fixture, "[.zone_links[] | select(.base_rtt_us >= 20000)] | length == 6");
+
+    fixture.cluster.cut("c");
+    fixture.first(
+        Check::ZoneDown,
+        "reads, writes, conditional writes and metadata changes still work",
+        |_| (),
+    );
+    fixture.patient(&["put", "cart", "milk"]).expect_code(0);
+    await_status(&fixture, "(.findings | length) == 1 and .zones[2].nodes_up == 0 and .zones[2].hints > 0");
+    fixture.find(Check::Down, Some("node-6"), &[]);
+
+    fixture.cluster.place_clients("c");
+    fixture.first(Check::ZoneIsolated, "only zone c is reachable", |_| ());
+    fixture.expect(11, "doctor");
+
+    fixture.cluster.heal();
+    await_status(&fixture, ".health == \"healthy\" and all(.zones[]; .hints == 0)");
+    fixture.end(PROVOKES);
+}
+
+#[test]
+fn one_zone_can_be_drained_and_a_second_cannot() {
+    let fixture = three_zones();
+    assert_eq!(fixture.json(10, "health --if-lost c")["if_lost"], serde_json::json!(["node-3", "node-6"]));
+    assert_eq!(fixture.json(11, "health --if-lost b,c")["metadata_majority"], false);
+    assert!(fixture.expect(4, "node drain d").stderr.contains("the zones are a, b, c"));
+
+    let drained = fixture.patient(&["node", "drain", "c", "--timeout", LONG]).expect_code(0);
+    assert!(drained.text().contains("zone c (node-3, node-6) is drained: it can be stopped"), "{drained:?}");
+    let refused = fixture.expect(9, "node drain --zone b");
+    assert!(refused.stderr.contains("node-3 is draining, node-6 is draining"), "{refused:?}");
+    await_status(&fixture, "[.items[] | select(.draining).zone] == [\"c\", \"c\"]");
+
+    let undo = fixture.json(0, "doctor --only drained")["items"][0]["command"].clone();
+    fixture.lab.bash(undo.as_str().unwrap()).expect_code(0);
+    await_status(&fixture, "all(.items[]; .draining == false)");
+}
