@@ -19,8 +19,8 @@ use crate::input::poller::Response;
 use crate::input::recorder::Recorder;
 use crate::model::Model;
 use crate::tui::pane::Pane;
-use crate::view::conditional;
 use crate::view::listing::Listing;
+use crate::view::{conditional, zones};
 
 /// The version of the JSON objects; it grows when a field changes its meaning, not when one is added.
 const SCHEMA: u32 = 1;
@@ -49,6 +49,9 @@ const ROUNDS: usize = 3;
 
 /// Columns of time that percentiles are taken over.
 const COLUMNS: usize = 60;
+
+/// The most links between zones that the overview prints.
+const OVERVIEW_LINKS: usize = 6;
 
 /// What batch mode prints.
 #[derive(Debug, Clone, Copy)]
@@ -305,7 +308,16 @@ impl Batch {
                 return text + &printable(&listing.empty) + "\n\n";
             }
         }
-        text + &sheet::of(model, if pane == Pane::Overview { Pane::Nodes } else { pane }).table() + "\n"
+        text += &sheet::of(model, if pane == Pane::Overview { Pane::Nodes } else { pane }).table();
+        if pane == Pane::Overview && !model.topology.links.is_empty() {
+            let mut links = sheet::of(model, Pane::Zones);
+            let more = match links.truncate(OVERVIEW_LINKS) {
+                0 => String::new(),
+                more => format!("{more} more links; use --pane zones\n"),
+            };
+            text.extend(["zones: ", &zones::summary(&model.topology), "\n", &links.table(), &more]);
+        }
+        text + "\n"
     }
 }
 
@@ -324,6 +336,7 @@ fn json(model: &Model, pane: Pane) -> io::Result<String> {
         Pane::Overview => return serde_json::to_string(&update).map_err(io::Error::other),
         Pane::Ring => &["ring"],
         Pane::Nodes => &["nodes"],
+        Pane::Zones => &["topology"],
         Pane::Latency => &["reads", "writes", "conditional"],
         Pane::Matrix => &["matrix"],
         Pane::Moves => &["moves"],

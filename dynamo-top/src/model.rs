@@ -19,7 +19,9 @@ pub mod nodes;
 pub mod ring;
 pub mod scene;
 pub mod slow_log;
+pub mod zones;
 
+use dynamo_client::zones::Topology;
 use serde::Serialize;
 
 use crate::app::App;
@@ -54,6 +56,8 @@ pub struct Model {
     pub ring: Ring,
     /// The nodes.
     pub nodes: Nodes,
+    /// The zones and the links between them.
+    pub topology: Topology,
     /// Gets.
     pub reads: Latency,
     /// Puts and deletes.
@@ -95,6 +99,7 @@ impl Model {
 
     fn made(scene: &Scene<'_>) -> Self {
         let nodes = Nodes::of(scene);
+        let topology = zones::of(scene);
         let (findings, is_judged) = findings::of(scene);
         let is_open = |pane| scene.app.ui.pane == pane;
         Self {
@@ -111,7 +116,8 @@ impl Model {
             nodes,
             reads: Latency::of(scene, OpKind::Reads),
             writes: Latency::of(scene, OpKind::Writes),
-            matrix: if scene.shows(Pane::Matrix) { Matrix::of(scene) } else { Matrix::default() },
+            matrix: if scene.shows(Pane::Matrix) { Matrix::of(scene, &topology) } else { Matrix::default() },
+            topology,
             moves: Moves::of(scene),
             maintenance: Maintenance::of(scene),
             events: events::of(scene),

@@ -22,6 +22,7 @@ pub mod ring;
 pub mod slow_log;
 pub mod tabs;
 pub mod value;
+pub mod zones;
 
 use jiff::tz::TimeZone;
 use ratatui::buffer::Buffer;
@@ -112,6 +113,7 @@ pub fn command(model: &Model, ui: &Ui, ctl: &str) -> String {
             chosen.map_or_else(|| "status".to_owned(), NodeRow::command)
         }
         Pane::Ring => ring::command(model, ui),
+        Pane::Zones => "status".to_owned(),
         Pane::Latency => "latency".to_owned(),
         Pane::Matrix => "status --from all".to_owned(),
         Pane::Moves => moves::command(model),
@@ -144,7 +146,12 @@ fn pane(canvas: &mut Canvas<'_>, area: Rect, pane: Pane) {
         Pane::Maintenance => maintenance::draw(canvas, area),
         Pane::Events => events::draw(canvas, area),
         Pane::Findings => findings::draw(canvas, area),
-        Pane::Clients | Pane::Buckets | Pane::Slowlog | Pane::NodeDetail | Pane::LargestKeys => {
+        Pane::Clients
+        | Pane::Buckets
+        | Pane::Slowlog
+        | Pane::NodeDetail
+        | Pane::LargestKeys
+        | Pane::Zones => {
             listing::draw(canvas, area, pane);
         }
     }

@@ -5,6 +5,8 @@
 mod fixture;
 #[path = "screens/reports.rs"]
 mod reports;
+#[path = "screens/zones.rs"]
+mod zones;
 
 use dynamo_top::app::{App, Event};
 use dynamo_top::input::poller::Response;

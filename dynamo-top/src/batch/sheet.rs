@@ -34,7 +34,12 @@ pub fn of(model: &Model, pane: Pane) -> Sheet {
         Pane::Maintenance => maintenance(model),
         Pane::Events => events(model),
         Pane::Findings => findings(model),
-        Pane::Clients | Pane::Buckets | Pane::Slowlog | Pane::NodeDetail | Pane::LargestKeys => {
+        Pane::Clients
+        | Pane::Buckets
+        | Pane::Slowlog
+        | Pane::NodeDetail
+        | Pane::LargestKeys
+        | Pane::Zones => {
             let listing = Listing::of(model, pane, &TimeZone::UTC);
             Sheet {
                 columns: listing.columns.iter().map(|(name, _)| *name).collect(),
@@ -154,7 +159,9 @@ fn nodes(model: &Model) -> Sheet {
         "memory_bytes",
         "uptime_ms",
     ];
-    Sheet { columns, rows: model.nodes.rows.iter().map(node).collect() }
+    let mut rows: Vec<&NodeRow> = model.nodes.rows.iter().collect();
+    rows.sort_by_key(|row| &row.zone);
+    Sheet { columns, rows: rows.into_iter().map(node).collect() }
 }
 
 fn node(row: &NodeRow) -> Vec<Value> {
@@ -366,6 +373,11 @@ impl Sheet {
             text.push('\n');
         }
         text
+    }
+
+    /// Keeps the first rows, and returns how many it dropped.
+    pub fn truncate(&mut self, rows: usize) -> usize {
+        self.rows.drain(rows.min(self.rows.len())..).count()
     }
 
     /// The names of the columns.

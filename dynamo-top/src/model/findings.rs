@@ -18,6 +18,8 @@ pub struct Finding {
     pub text: String,
     /// The node that it is about.
     pub node: Option<String>,
+    /// The zones that it is about.
+    pub zones: Vec<String>,
     /// The `dynamo-ctl` command that fixes it, or that shows more.
     pub command: String,
     /// What to type, in order, each behind a prompt that names its machine.
@@ -49,6 +51,7 @@ impl Finding {
             code: finding.code.as_str(),
             text: finding.what.clone(),
             node: finding.node.clone(),
+            zones: finding.zones.clone(),
             command: format!("{ctl} {}", finding.command),
             steps: commands
                 .iter()

@@ -1,6 +1,7 @@
 //! The header line: a cluster summary and the displayed time.
 
 use serde::Serialize;
+use shared::wire::operation::OperationState;
 use shared::wire::telemetry::Sample;
 
 use crate::model::nodes::Nodes;
@@ -36,6 +37,8 @@ pub struct Headline {
     pub ring_version: Option<u64>,
     /// N, R and W.
     pub quorum: Option<[u8; 3]>,
+    /// The replication factor that a running operation leads to.
+    pub n_target: Option<u8>,
     /// Q.
     pub partitions: Option<u32>,
     /// How many members there are.
@@ -70,6 +73,8 @@ impl Headline {
         };
         // Nobody may have been heard then: the cluster said so before.
         let viewed = scene.cluster.as_ref();
+        let mut operations = viewed.iter().flat_map(|view| &view.operations);
+        let running = operations.find(|operation| operation.state == OperationState::Running);
         let metadata = map.filter(|_| scene.app.clock.mode() == Mode::Live).map(|map| map.version);
         Self {
             profile: scene.app.settings.profile.clone(),
@@ -91,6 +96,7 @@ impl Headline {
                 .max()
                 .or(viewed.map(|view| view.ring_version)),
             quorum: map.map(|map| [map.quorum.n(), map.quorum.r(), map.quorum.w()]),
+            n_target: running.and_then(|operation| Some(scene.replicas_change(operation.id)?.to)),
             partitions: map.map(|map| map.partitions.count()),
             nodes: nodes.rows.len(),
             up: count(Freshness::Live),

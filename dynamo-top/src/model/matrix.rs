@@ -1,5 +1,6 @@
 //! Response latency for each pair of coordinator and replica.
 
+use dynamo_client::zones::Topology;
 use serde::Serialize;
 use shared::id::NodeId;
 
@@ -31,14 +32,17 @@ pub struct Cell {
     pub p50_us: Option<u64>,
     /// The 99th percentile, microseconds.
     pub p99_us: Option<u64>,
+    /// The round trip between their zones, microseconds; zero within a zone.
+    pub distance_us: Option<u64>,
 }
 
 impl Matrix {
     /// Of a moment.
-    pub fn of(scene: &Scene<'_>) -> Self {
+    pub fn of(scene: &Scene<'_>, topology: &Topology) -> Self {
         let nodes = Nodes::named(scene);
-        let of_kind =
-            |kind| nodes.iter().map(|(coordinator, _)| row(scene, kind, *coordinator, &nodes)).collect();
+        let of_kind = |kind| {
+            nodes.iter().map(|(coordinator, _)| row(scene, topology, kind, *coordinator, &nodes)).collect()
+        };
         Self {
             names: nodes.iter().map(|(_, name)| name.clone()).collect(),
             reads: of_kind(OpKind::Reads),
@@ -49,6 +53,7 @@ impl Matrix {
 
 fn row(
     scene: &Scene<'_>,
+    topology: &Topology,
     kind: OpKind,
     coordinator: NodeId,
     nodes: &[(NodeId, String)],
@@ -66,6 +71,7 @@ fn row(
             decides_share: share(tally.decided, decided),
             p50_us: times.quantile_us(500_000),
             p99_us: times.quantile_us(990_000),
+            distance_us: topology.distance_us(coordinator, *replica),
         })
     };
     nodes.iter().map(cell).collect()

@@ -4,6 +4,7 @@ use dynamo_client::findings::background::Activity;
 use serde::Serialize;
 use shared::wire::background::JobKind;
 use shared::wire::operation::{Operation, OperationState, Transfer, TransferStage};
+use shared::wire::replication::ReplicasChange;
 
 use crate::model::latency::share;
 use crate::model::scene::{Scene, per_second};
@@ -107,17 +108,19 @@ impl Moves {
             .collect();
         let background = scene.background();
         let measured = background.iter().find(|activity| activity.work == JobKind::Transfer.code());
+        let members = view.iter().flat_map(|view| &view.staged).map(|staged| staged.change.to_string());
+        let replicas = scene.replication.as_ref().and_then(|report| {
+            Some(replicas_in_words(ReplicasChange::new(report.quorum.n(), report.staged.as_ref()?.replicas)))
+        });
         Self {
-            staged: view
-                .iter()
-                .flat_map(|view| &view.staged)
-                .map(|staged| staged.change.to_string())
-                .collect(),
+            staged: members.chain(replicas).collect(),
             operations: view
                 .iter()
                 .flat_map(|view| &view.operations)
                 .filter(|operation| operation.started_ms <= scene.at_ms.saturating_add(1_000))
-                .map(|operation| OperationRow::of(operation, scene.at_ms, measured))
+                .map(|operation| {
+                    OperationRow::of(operation, scene.replicas_change(operation.id), scene.at_ms, measured)
+                })
                 .collect(),
             transfers,
             transfers_total: states().map(|state| u64::from(state.transfers_total)).sum(),
@@ -136,6 +139,10 @@ impl Moves {
     }
 }
 
+fn replicas_in_words(change: ReplicasChange) -> String {
+    format!("replication factor {} to {}", change.from, change.to)
+}
+
 /// What it is now: a moment that has passed is not known.
 fn background_percent(scene: &Scene<'_>) -> Option<(u8, u8)> {
     let statuses = scene.app.state.sources.values().filter_map(|source| scene.status(source));
@@ -152,7 +159,12 @@ fn background_percent(scene: &Scene<'_>) -> Option<(u8, u8)> {
 
 impl OperationRow {
     /// At a moment, Unix milliseconds.
-    fn of(operation: &Operation, at_ms: u64, measured: Option<&Activity>) -> Self {
+    fn of(
+        operation: &Operation,
+        replicas: Option<ReplicasChange>,
+        at_ms: u64,
+        measured: Option<&Activity>,
+    ) -> Self {
         let ran_ms = at_ms.saturating_sub(operation.started_ms);
         let done_share = share(operation.done_permille().unwrap_or(0), 1000);
         let is_over = operation.state.is_over();
@@ -166,7 +178,11 @@ impl OperationRow {
             .then(|| (ran_ms as f64 * (1.0 - done_share) / done_share) as u64);
         Self {
             id: operation.id.to_string(),
-            what: changes(operation),
+            what: match replicas.map(replicas_in_words) {
+                Some(replicas) if operation.changes.is_empty() => replicas,
+                Some(replicas) => format!("{replicas}, {}", changes(operation)),
+                None => changes(operation),
+            },
             author: operation.author.name.clone(),
             state: match operation.state {
                 OperationState::Running => "running",

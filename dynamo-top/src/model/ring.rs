@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_client::findings::Criteria;
+use dynamo_client::health::Quorums;
 use dynamo_client::shell::is_plain;
 use serde::Serialize;
 use shared::id::NodeId;
 use shared::map::{Bucket, ClusterMap};
 use shared::token::PartitionId;
-use shared::wire::cluster::Phase;
+use shared::wire::cluster::{Phase, Status};
 use shared::wire::telemetry::{self, RANGES, range_of};
 
 use crate::model::scene::{Scene, per_second};
@@ -119,7 +120,10 @@ impl Ring {
         let loads = loads(scene);
         let is_heard = scene.live().next().is_some();
         let baseline = scene.app.baseline.as_ref();
-        let n = scene.app.state.map.as_ref().map_or(1, |map| u64::from(map.quorum.n()));
+        let copies = |range| {
+            let first = scene.app.state.map.as_ref().and_then(|map| partitions(map, range).next());
+            first.map_or(1, |partition| scene.owners(partition).len().max(1) as u64)
+        };
         let marks = marks(scene);
         let count = |wanted| marks.iter().filter(|mark| **mark == Some(wanted)).count();
         let owners = |range| {
@@ -134,7 +138,7 @@ impl Ring {
                 ops_per_s: is_heard.then_some(load.gets_per_s + load.puts_per_s),
                 puts_per_s: is_heard.then_some(load.puts_per_s),
                 bytes_per_s: is_heard.then_some(load.bytes_per_s),
-                stored_bytes: (load.stored_bytes > 0).then_some(load.stored_bytes / n),
+                stored_bytes: (load.stored_bytes > 0).then(|| load.stored_bytes / copies(range)),
                 baseline_per_s: baseline.and_then(|baseline| baseline.range_per_s(range)),
                 owners: if is_read(range) { owners(range) } else { Vec::new() },
                 mark: worst(scene, &marks, range)
@@ -207,11 +211,15 @@ fn mark_of(marks: &[Option<Mark>], partition: PartitionId) -> Option<Mark> {
 fn marks(scene: &Scene<'_>) -> Vec<Option<Mark>> {
     let is_known = scene.is_ring_known() && !scene.moment.ages_ms.is_empty();
     let Some(map) = scene.app.state.map.as_ref().filter(|_| is_known) else { return Vec::new() };
-    let needed = usize::from(map.quorum.w().max(map.quorum.r()));
+    let joining =
+        scene.cluster.iter().flat_map(|view| &view.nodes).filter(|node| node.status == Status::Joining);
+    let quorums = Quorums::new(map.quorum, map.members.len().saturating_sub(joining.count()));
     let serving: BTreeSet<NodeId> = scene.members().filter(|node| scene.serves(*node)).collect();
     let mark = |partition| {
         let owners = scene.owners(partition);
         let live = owners.iter().filter(|node| serving.contains(node)).count();
+        let quorum = quorums.of(owners);
+        let needed = usize::from(quorum.r().max(quorum.w()));
         if live < needed {
             Some(Mark::NoQuorum)
         } else if live == needed && live < owners.len() {

@@ -4,13 +4,14 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use dynamo_client::findings::Diagnosis;
 use dynamo_client::findings::background::Activity;
+use dynamo_client::findings::{Check, Diagnosis};
 use dynamo_client::health::is_cut_off;
-use shared::id::NodeId;
+use shared::id::{NodeId, OperationId};
 use shared::token::PartitionId;
 use shared::wire::cluster::{ClusterView, RingView, Status};
 use shared::wire::look::{Liveness, NodeStatus};
+use shared::wire::replication::{ReplicasChange, ReplicationReport};
 use shared::wire::telemetry::{Sample, StateSample, StoredRange};
 
 use crate::app::App;
@@ -52,6 +53,8 @@ pub struct Scene<'a> {
     pub reported_ms: u64,
     /// Rejected and conditional requests.
     pub rates: Rates,
+    /// The replication factor and its changes.
+    pub replication: Option<ReplicationReport>,
 }
 
 impl<'a> Scene<'a> {
@@ -94,6 +97,7 @@ impl<'a> Scene<'a> {
             siblings,
             reported_ms,
             rates,
+            replication: app.state.reports.replication.at(reported_ms),
         }
     }
 
@@ -145,7 +149,21 @@ impl<'a> Scene<'a> {
 
     /// Whether the banner calls a node down, however young its last numbers are.
     pub fn is_judged_down(&self, node: NodeId) -> bool {
-        self.verdict().unwrap_or_default().iter().any(|finding| finding.calls_down(&self.name(node)))
+        let mut findings = self.verdict().unwrap_or_default().iter().flat_map(Diagnosis::with_parts);
+        findings.any(|finding| finding.calls_down(&self.name(node)))
+    }
+
+    /// Whether a node responds here, but the banner calls its zone cut off from the others.
+    fn is_judged_isolated(&self, node: NodeId) -> bool {
+        let findings = self.verdict().unwrap_or_default().iter();
+        let isolated = findings.filter(|finding| finding.code == Check::ZoneIsolated && !finding.is_past());
+        let mut parts = isolated.flat_map(|finding| &finding.parts);
+        parts.any(|part| part.code == Check::CutOff && part.node == Some(self.name(node)))
+    }
+
+    /// How an operation changes the replication factor, if it does.
+    pub fn replicas_change(&self, operation: OperationId) -> Option<ReplicasChange> {
+        self.replication.as_ref()?.operations.get(&operation).copied()
     }
 
     /// Whether somebody who was heard then saw the node down.
@@ -195,7 +213,7 @@ impl<'a> Scene<'a> {
         samples.map(|(_, sample)| sample.as_ref())
     }
 
-    /// Whether a node was heard here then, and by no other member.
+    /// Whether a node was heard here then, and by no other member or zone.
     pub fn is_cut_off(&self, node: NodeId) -> bool {
         let others = self.moment.samples.iter().filter(|(other, _)| **other != node && self.is_live(**other));
         let states = others.filter_map(|(_, sample)| sample.state.as_ref()).filter(|state| state.others > 0);
@@ -203,7 +221,7 @@ impl<'a> Scene<'a> {
             let noted = state.noted.iter().find(|other| other.node == node);
             noted.map_or(Liveness::Up, |other| other.liveness)
         });
-        self.is_live(node) && is_cut_off(seen)
+        self.is_live(node) && (is_cut_off(seen) || self.is_judged_isolated(node))
     }
 
     /// Whether a node did its part then: it was heard, or whoever was heard saw it up. Who does not answer

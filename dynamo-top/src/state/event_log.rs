@@ -231,7 +231,8 @@ fn parse_boot(what: &str) -> Option<Boot> {
 /// What an operation carries out, in words.
 pub fn changes(operation: &Operation) -> String {
     let changes: Vec<String> = operation.changes.iter().map(ToString::to_string).collect();
-    changes.join(", ")
+    // Without changes of members, an operation sets or restores the replication factor.
+    if changes.is_empty() { "replication factor".to_owned() } else { changes.join(", ") }
 }
 
 /// What is marked.

@@ -11,6 +11,7 @@ use shared::wire::clients::{ClientErrors, ClientStats, ClientsReport, PortStats}
 use shared::wire::conditional::{ConditionalReport, ConditionalStats};
 use shared::wire::control::Report;
 use shared::wire::node::NodeReport;
+use shared::wire::replication::ReplicationReport;
 use shared::wire::usage::UsageReport;
 
 use crate::input::poller::Scan;
@@ -63,6 +64,8 @@ struct Latest {
 pub struct Reports {
     /// Bucket usage.
     pub usage: Timeline<UsageReport>,
+    /// The replication factor and its changes.
+    pub replication: Timeline<ReplicationReport>,
     /// Scans for the largest keys, each with the time at which it ended.
     pub scans: Timeline<(u64, Scan)>,
     /// Slow requests.
@@ -84,6 +87,9 @@ impl Reports {
         reports: Vec<Report>,
         sources: &BTreeMap<SocketAddr, NodeState>,
     ) {
+        let version = |source: &NodeState| source.status.as_ref()?.whoami.state_version;
+        let is_current =
+            || sources.get(&from).and_then(version) >= sources.values().filter_map(version).max();
         for report in reports {
             match report {
                 Report::Clients(report) => self.change(at_ms).entry(from).or_default().clients = Some(report),
@@ -92,6 +98,7 @@ impl Reports {
                     self.change(at_ms).entry(from).or_default().conditional = report;
                 }
                 Report::BucketUsage(report) => self.usage.record(at_ms, &report),
+                Report::Replication(report) if is_current() => self.replication.record(at_ms, &report),
                 Report::SlowLog(page) => {
                     self.slow_log.ingest(page, sources.get(&from).map_or(0, |source| source.behind_ms));
                 }

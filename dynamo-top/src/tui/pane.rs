@@ -35,6 +35,8 @@ pub enum Pane {
     NodeDetail,
     /// The largest keys. Opening it scans the data.
     LargestKeys,
+    /// Round-trip time, traffic and replication backlog between zones.
+    Zones,
 }
 
 impl Pane {
@@ -56,14 +58,14 @@ impl Pane {
 
     /// The tabs, then the panes that are opened from them.
     pub fn all() -> impl Iterator<Item = Self> {
-        Self::TABS.into_iter().chain([Self::NodeDetail, Self::LargestKeys])
+        Self::TABS.into_iter().chain([Self::NodeDetail, Self::LargestKeys, Self::Zones])
     }
 
     /// The tab that it belongs to.
     #[must_use]
     pub const fn tab(self) -> Self {
         match self {
-            Self::NodeDetail => Self::Nodes,
+            Self::NodeDetail | Self::Zones => Self::Nodes,
             Self::LargestKeys => Self::Buckets,
             _ => self,
         }
@@ -71,7 +73,15 @@ impl Pane {
 
     /// Whether it is one table, which is the same on the screen and in batch mode.
     pub const fn is_listing(self) -> bool {
-        matches!(self, Self::Clients | Self::Buckets | Self::Slowlog | Self::NodeDetail | Self::LargestKeys)
+        matches!(
+            self,
+            Self::Clients
+                | Self::Buckets
+                | Self::Slowlog
+                | Self::NodeDetail
+                | Self::LargestKeys
+                | Self::Zones
+        )
     }
 
     /// Its name in the keymap and in the palette.
@@ -91,6 +101,7 @@ impl Pane {
             Self::Slowlog => "slowlog",
             Self::NodeDetail => "node-detail",
             Self::LargestKeys => "largest-keys",
+            Self::Zones => "zones",
         }
     }
 

@@ -57,7 +57,10 @@ fn pieces(canvas: &Canvas<'_>) -> Vec<Piece> {
         pieces.push((5, format!("ring {version}"), Role::Text));
     }
     if let Some([n, r, w]) = head.quorum {
-        pieces.push((6, format!("N{n} R{r} W{w}"), Role::Text));
+        pieces.push(match head.n_target {
+            Some(target) => (2, format!("N{n}->{target} R{r} W{w}"), Role::Transfer),
+            None => (6, format!("N{n} R{r} W{w}"), Role::Text),
+        });
     }
     let ops = head.gets_per_s.zip(head.puts_per_s);
     if let Some((gets, puts)) = ops {

@@ -1,5 +1,6 @@
 //! Draws latency heat maps, acknowledgement ranks and each replica's share of completed quorums.
 
+use dynamo_client::findings::Check;
 use ratatui::layout::Rect;
 use ratatui::widgets::Widget;
 
@@ -179,13 +180,25 @@ pub fn ranks(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
             makes_quorum: rank.is_quorum,
         })
         .collect();
+    // Across sites, the nearest remote replica completes most quorums, however fast it is.
+    let model = canvas.model;
+    let is_suspect = |name: &str| {
+        model.topology.diameter_us() == 0
+            || model.findings.iter().any(|finding| {
+                finding.code == Check::SlowReplica.as_str()
+                    && finding.until_ms.is_none()
+                    && finding.node.as_deref() == Some(name)
+            })
+    };
     let deciders: Vec<Decider<'_>> = latency
         .replicas
         .iter()
         .map(|replica| Decider {
             name: &replica.name,
             share: replica.decides_share,
-            role: if decides_too_often(replica.decides_share, latency.replicas.len()) {
+            role: if decides_too_often(replica.decides_share, latency.replicas.len())
+                && is_suspect(&replica.name)
+            {
                 Role::Warn
             } else {
                 Role::Text

@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 
 use super::canvas::{Canvas, rows, split};
 use super::value::Value;
-use super::{buckets, clients, node_detail, slow_log};
+use super::{buckets, clients, node_detail, slow_log, zones};
 use crate::app::ui::Ui;
 use crate::model::Model;
 use crate::state::clock::Mode;
@@ -54,6 +54,7 @@ impl Listing {
             Pane::LargestKeys => buckets::largest_keys(model, zone),
             Pane::Slowlog => slow_log::listing(model, zone),
             Pane::NodeDetail => node_detail::listing(model, zone),
+            Pane::Zones => zones::listing(model),
             _ => Self::default(),
         }
     }
@@ -85,6 +86,12 @@ impl Listing {
             shown.retain(|index| self.rows.get(*index).is_some_and(|row| row.values.iter().any(passes)));
         }
         shown
+    }
+
+    /// Draws only the table, in its default order and without a selection.
+    pub fn draw_rows(&self, canvas: &mut Canvas<'_>, area: Rect) {
+        let cells: Vec<_> = self.rows.iter().map(|row| row.cells(canvas.zone)).collect();
+        canvas.table(area, &self.layout(), &cells, (None, None), |_| None);
     }
 
     /// The columns, each no wider than its contents.

@@ -46,7 +46,7 @@ fn answers(canvas: &mut Canvas<'_>, area: Rect) {
     });
     let title = format!("REPLICA {kind}S");
     let rest = canvas.title(area, Pane::Matrix, &title, &format!("p99 ms{reads_out}"), "");
-    let slowest = answers.iter().flatten().flatten().filter_map(|cell| cell.p99_us).max().unwrap_or(1);
+    let slowest = answers.iter().flatten().flatten().map(net_p99_us).max().unwrap_or(0).max(1);
     let cells: Vec<Vec<Cell>> =
         answers.iter().map(|row| row.iter().map(|cell| shown(*cell, slowest)).collect()).collect();
     let matrix = Matrix {
@@ -60,12 +60,17 @@ fn answers(canvas: &mut Canvas<'_>, area: Rect) {
     (&matrix).render(rest, canvas.buf);
 }
 
+/// The colour follows this, so that a distant replica does not look slow.
+fn net_p99_us(cell: &PairStats) -> u64 {
+    cell.p99_us.unwrap_or(0).saturating_sub(cell.distance_us.unwrap_or(0))
+}
+
 fn shown(cell: Option<PairStats>, slowest_us: u64) -> Cell {
     let Some(p99_us) = cell.and_then(|cell| cell.p99_us) else {
         return Cell { text: "-".to_owned(), shade: Shade::Role(Role::Dim) };
     };
     // Times lie orders of magnitude apart.
-    let level = number(p99_us).ln_1p() / number(slowest_us).ln_1p();
+    let level = number(cell.as_ref().map_or(0, net_p99_us)).ln_1p() / number(slowest_us).ln_1p();
     Cell { text: text::millis(Some(p99_us)), shade: Shade::Heat(level) }
 }
 

@@ -2,7 +2,7 @@
 
 use ratatui::layout::Rect;
 
-use super::canvas::{Canvas, below, split};
+use super::canvas::{Canvas, below, rows, split};
 use crate::app::ui::Ui;
 use crate::model::Model;
 use crate::model::nodes::NodeRow;
@@ -20,6 +20,9 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let chosen = chosen(canvas.model, canvas.ui);
     let of_chosen = if area.height >= 16 && chosen.is_some() { 5 } else { 0 };
     let (upper, lower) = split(area, area.height - of_chosen);
+    // The nodes keep at least half of the rows.
+    let reserved = rows(canvas.model.nodes.rows.len() + 2).min(upper.height / 2);
+    let upper = super::zones::section(canvas, upper, reserved);
     section(canvas, upper);
     if let (Some(row), true) = (chosen, of_chosen > 0) {
         let rest = canvas.title(lower, Pane::Nodes, &row.name, &row.address, "");
@@ -36,9 +39,17 @@ pub fn chosen<'a>(model: &'a Model, ui: &Ui) -> Option<&'a NodeRow> {
 pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     let nodes = &canvas.model.nodes;
     let skew = nodes.skew.map(|skew| format!("load skew {skew:.2} (max/mean)")).unwrap_or_default();
+    let skew = match canvas.model.topology.diameter_us() {
+        0 => skew,
+        us => format!("{} zones, RTT {}  {skew}", canvas.model.topology.zones.len(), text::latency(Some(us))),
+    };
     let legend = if area.width >= 100 { Bullet::legend(canvas.skin) } else { String::new() };
     // Where there is only space for rows, there is no title.
-    let rest = if area.height >= 3 { canvas.title(area, Pane::Nodes, "NODES", &skew, &legend) } else { area };
+    let rest = if area.height >= 3 {
+        canvas.title(area, Pane::Nodes, "NODES", skew.trim_end(), &legend)
+    } else {
+        area
+    };
     let shown = ordered(canvas.model, canvas.ui);
     let full = full(canvas.model);
     let rows: Vec<Vec<Cell>> = shown.iter().map(|row| cells(row, full)).collect();
@@ -62,18 +73,31 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
             }
         }
     }
+    if canvas.model.topology.zones.len() > 1 {
+        let longest = shown.iter().filter_map(|row| row.zone.as_deref()).map(width).max().unwrap_or(0);
+        for column in &mut columns {
+            match column.title {
+                "ZONE" => {
+                    (column.drop_order, column.width_min) =
+                        (1, longest.clamp(column.width_min, column.width_max))
+                }
+                "DECIDED" => column.drop_order = 6,
+                _ => {}
+            }
+        }
+    }
     canvas.table(rest, &columns, &rows, (canvas.ui.sort, chosen), |hit| match hit {
         Hit::Heading(column) => Some(Target::Heading(column)),
         Hit::Row(row) => shown.get(row).map(|row| Target::Node(row.address.clone())),
     });
 }
 
-/// The nodes that are shown, in their order: unless it is asked for another, by name, and who is down before
+/// The nodes that are shown, in their order: unless it is asked for another, by zone and name, and who is down before
 /// all others, so that they are seen where not all have space.
 pub fn ordered<'a>(model: &'a Model, ui: &Ui) -> Vec<&'a NodeRow> {
     let mut passing: Vec<&NodeRow> = model.nodes.rows.iter().filter(|row| passes(row, ui)).collect();
     let Some(sort) = ui.sort else {
-        passing.sort_by_key(|row| row.freshness != Some(Freshness::Down));
+        passing.sort_by_key(|row| (row.freshness != Some(Freshness::Down), &row.zone));
         return passing;
     };
     let full = full(model);

@@ -4,7 +4,7 @@
 use ratatui::layout::Rect;
 
 use super::canvas::{Canvas, rows, split, split_left};
-use super::{events, latency, moves, nodes, ring};
+use super::{events, latency, moves, nodes, ring, zones};
 use crate::stats::op_kind::OpKind;
 
 /// From this width on there are two columns, if it is also high.
@@ -18,6 +18,9 @@ const HEIGHT_OF_TWO: u16 = 9;
 
 /// Lower than this there is no ring.
 const HEIGHT_OF_THREE: u16 = 15;
+
+/// The zones leave the heat map at least this many rows.
+const HEIGHT_OF_LATENCY: u16 = 10;
 
 /// Draws everything.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
@@ -42,6 +45,7 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let (middle, lower) = split(rest, wanted.min(rest.height.saturating_sub(6)));
     ring::section(canvas, upper);
     nodes::section(canvas, middle);
+    let lower = zones::section(canvas, lower, HEIGHT_OF_LATENCY);
     latency::section(canvas, lower, canvas.ui.kind);
 }
 
@@ -50,8 +54,13 @@ fn beside(canvas: &mut Canvas<'_>, area: Rect) {
     let of_nodes = rows(canvas.model.nodes.rows.len()).saturating_add(2).min(left.height / 2);
     let of_ring = (left.height / 2).min(left.height - of_nodes).min(20);
     let (upper, rest) = split(left, of_ring);
-    let (middle, lower) = split(rest, of_nodes.max(rest.height / 3).min(rest.height));
+    let of_zones = match canvas.model.topology.links.len() {
+        0 => 0,
+        links => rows(links + 2).min(rest.height / 4),
+    };
+    let (middle, lower) = split(rest, (of_nodes + of_zones).max(rest.height / 3).min(rest.height));
     ring::section(canvas, upper);
+    let middle = zones::section(canvas, middle, of_nodes);
     nodes::section(canvas, middle);
     let (of_moves, of_events) = split(lower, lower.height / 2);
     moves::draw(canvas, of_moves);

@@ -142,7 +142,7 @@ impl Action {
             Action::Cost,
             Action::Redraw,
         ];
-        let panes = Pane::TABS.into_iter().map(Action::Show);
+        let panes = Pane::TABS.into_iter().chain([Pane::Zones]).map(Action::Show);
         BEFORE.into_iter().chain(panes).chain(AFTER).chain([Action::Suspend])
     }
 
@@ -272,6 +272,7 @@ impl Action {
             Self::Show(Pane::Slowlog) => "Slow requests",
             Self::Show(Pane::NodeDetail) => "Node detail",
             Self::Show(Pane::LargestKeys) => "Largest keys",
+            Self::Show(Pane::Zones) => "Zones: round trips, traffic, backlog",
             Self::Open => "Open node detail, slow requests or largest keys",
             Self::NextPane => "Next pane",
             Self::PreviousPane => "Previous pane",

@@ -8,7 +8,7 @@ use crate::tui::pane::Pane;
 /// Arrows along time are the same everywhere; cursors that go sideways have letters.
 pub(super) fn bindings() -> Vec<Binding> {
     let everywhere = everywhere().into_iter().map(|(chord, action)| (Context::Everywhere, chord, action));
-    let keys = "123456789CBL".chars().zip(Pane::TABS);
+    let keys = "123456789CBL".chars().zip(Pane::TABS).chain([('Z', Pane::Zones)]);
     let open = [Pane::Overview, Pane::Nodes, Pane::Latency, Pane::Buckets]
         .map(|pane| (Context::Pane(pane), Chord::key(KeyCode::Enter), Action::Open));
     let panes = keys.map(|(key, pane)| (Context::Everywhere, Chord::letter(key), Action::Show(pane)));
@@ -29,8 +29,10 @@ pub(super) fn bindings() -> Vec<Binding> {
 /// Whether a default gives way to a binding of the user's. Those added after release 0.2 do, so that older
 /// files keep their meaning.
 pub(super) fn yields_to(default: &Binding, wanted: &Binding) -> bool {
-    matches!(default.action, Action::Open | Action::Show(Pane::Clients | Pane::Buckets | Pane::Slowlog))
-        && default.chord == wanted.chord
+    matches!(
+        default.action,
+        Action::Open | Action::Show(Pane::Clients | Pane::Buckets | Pane::Slowlog | Pane::Zones)
+    ) && default.chord == wanted.chord
         && [default.context, Context::Everywhere].contains(&wanted.context)
 }
 

@@ -1,0 +1,85 @@
+//! Shows the zones and the links between them, as a pane and as a section below the nodes.
+
+use dynamo_client::zones::{LinkState, Topology, Zone, ZoneLink};
+use ratatui::layout::Rect;
+
+use super::canvas::{Canvas, rows, split};
+use super::listing::{Listing, Row};
+use super::value::Value;
+use crate::model::Model;
+use crate::tui::pane::Pane;
+use crate::tui::widget::table::Column;
+
+const COLUMNS: [(&str, Column); 9] = [
+    ("from", Column::words("FROM", 10, 24)),
+    ("to", Column::words("TO", 10, 24)),
+    ("link", Column::words("LINK", 7, 7)),
+    ("rtt_us", Column::numbers("RTT ms", 7)),
+    ("base_rtt_us", Column::numbers("MIN RTT", 7).drop_order(4)),
+    ("sent_bytes_per_s", Column::numbers("SENT B/s", 8).drop_order(2)),
+    ("hints", Column::numbers("HINTS", 6)),
+    ("hints_age_ms", Column::numbers("OLDEST", 7).drop_order(3)),
+    ("catch_up", Column::numbers("CATCH-UP", 8).drop_order(3)),
+];
+
+/// The most links that a section takes space for: all those of four zones.
+const SECTION_LINKS: usize = 12;
+
+/// The title and the column headings.
+const HEADER_ROWS: u16 = 2;
+
+/// The zones pane. Links that are down or behind come first.
+pub fn listing(model: &Model) -> Listing {
+    let mut listing = Listing::new(model, "ZONES", &COLUMNS);
+    listing.description = summary(&model.topology);
+    listing.rows = model.topology.links_by_urgency().into_iter().map(row).collect();
+    if model.topology.zones.len() == 1 {
+        "no links between zones: all nodes are in one zone".clone_into(&mut listing.empty);
+    }
+    listing
+}
+
+/// Draws the links at the bottom of an area, if they fit below `reserved` rows. Returns the rest.
+pub fn section(canvas: &mut Canvas<'_>, area: Rect, reserved: u16) -> Rect {
+    let links = canvas.model.topology.links.len();
+    let height = (rows(links.min(SECTION_LINKS)) + HEADER_ROWS).min(area.height.saturating_sub(reserved));
+    if height <= HEADER_ROWS {
+        return area;
+    }
+    let (rest, section) = split(area, area.height - height);
+    let shown = usize::from(height - HEADER_ROWS);
+    let more = if shown < links { format!("{} more in :zones", links - shown) } else { ":zones".to_owned() };
+    let mut listing = listing(canvas.model);
+    listing.rows.truncate(shown);
+    let table = canvas.title(section, Pane::Zones, listing.title, &listing.description, &more);
+    listing.draw_rows(canvas, table);
+    rest
+}
+
+/// How many nodes are up in each zone. Zones with missing nodes come first.
+pub fn summary(topology: &Topology) -> String {
+    const SHOWN: usize = 4;
+    let mut zones: Vec<&Zone> = topology.zones.iter().collect();
+    zones.sort_by_key(|zone| zone.nodes_up == zone.nodes.len());
+    let shown = zones
+        .iter()
+        .take(SHOWN)
+        .map(|zone| format!("{} {}/{} up", zone.name, zone.nodes_up, zone.nodes.len()));
+    let more = (zones.len() > SHOWN).then(|| format!("{} more", zones.len() - SHOWN));
+    shown.chain(more).collect::<Vec<_>>().join(", ")
+}
+
+fn row(link: &ZoneLink) -> Row {
+    let values = vec![
+        Value::text(&link.from),
+        Value::text(&link.to),
+        Value::text(link.state.as_str()),
+        Value::Us(link.rtt_us),
+        Value::Us(link.base_rtt_us),
+        Value::Count(link.sent_bytes_per_second),
+        Value::Count(Some(link.hints)),
+        Value::Ms(link.hints_age_ms).or_unset(),
+        Value::Count(Some(link.catch_up_partitions)),
+    ];
+    Row { values, is_problem: link.state != LinkState::Up, details: Vec::new() }
+}
