@@ -289,3 +289,40 @@ fn what_is_cancelled_is_taken_back_and_is_no_success_for_those_who_wait() {
     assert!(await_until(PATIENCE, waits), "it may try again: {:?}", lab.ctl(&["node", "list"]));
     expect(&lab, 5, &["op", "cancel", &operation]);
 }
+
+#[test]
+fn a_replication_factor_is_staged_exported_committed_and_remembered() {
+    let lab = Lab::new();
+    let _cluster = with_a_node_that_waits(&lab);
+    let shows = |line: &[&str], wanted: &str| {
+        let output = expect(&lab, 0, line);
+        assert!(output.text().contains(wanted), "{line:?}: {output:?}");
+    };
+    expect(&lab, 0, &["put", "cart", "milk"]);
+    expect(&lab, 5, &["cluster", "set", "--replicas", "3"]);
+    expect(&lab, 0, &["node", "join", "node-4"]);
+    shows(&["cluster", "set", "--replicas", "4", "--dry-run"], "resulting quorums: N=4 R=3 W=3");
+    let number = json(&lab, &["cluster", "set", "--replicas", "4"])["items"][0]["number"].to_string();
+    shows(&["node", "list"], "2 changes staged");
+    let plan = free_plan(&lab);
+    assert_eq!(plan["quorum_after"], serde_json::json!({"n": 4, "r": 3, "w": 3}));
+
+    expect(&lab, 0, &["plan", "export", "four.json"]);
+    shows(&["plan", "clear", &number], "replication factor 4");
+    assert_eq!(free_plan(&lab)["changes"].as_array().unwrap().len(), 1, "the join stays");
+    expect(&lab, 5, &["plan", "apply", "four.json"]);
+    expect(&lab, 0, &["plan", "clear"]);
+    shows(&["plan", "apply", "four.json"], "replication factor 4");
+    assert_eq!(free_plan(&lab)["plan"], plan["plan"]);
+
+    expect(&lab, 0, &["transfer", "pause"]);
+    let operation = commit(&lab);
+    shows(&["cluster", "show"], "the replication factor is changing from 3 to 4");
+    expect(&lab, 0, &["transfer", "resume"]);
+    shows(&["op", "wait", &operation, "--timeout", OVER], "replication factor 4");
+    for line in [["op", "list"], ["ring", "history"]] {
+        shows(&line, "join node-4 (weight 1), replication factor 4");
+    }
+    shows(&["ring", "show"], "N=4 R=3 W=3");
+    assert!(await_until(PATIENCE, || lab.ctl(&["get", "cart", "--r", "4"]).text() == "milk"));
+}

@@ -242,6 +242,9 @@ fn changes(lab: &Lab, book: &mut Book) {
     book.note(lab, "plan apply", 0, &["plan", "apply", "friday.json"]);
     expect(lab, 0, &["plan", "clear"]);
     book.note(lab, "node join", 0, &["node", "join", "node-4"]);
+    book.note(lab, "cluster set --replicas", 0, &["cluster", "set", "--replicas", "2"]);
+    book.note(lab, "plan show --replicas", 0, &["plan", "show"]);
+    book.note(lab, "cluster show", 0, &["cluster", "show"]);
     book.note(lab, "node leave", 0, &["node", "leave", "node-3"]);
     expect(lab, 0, &["plan", "clear"]);
     expect(lab, 0, &["node", "join", "node-4"]);

@@ -43,6 +43,14 @@ impl Fixture {
 
     /// A cluster that serves, made with these arguments of `dynamo-node dev`.
     pub(crate) fn of(arguments: &[&str]) -> Self {
+        let fixture = Self::with_any_quorum(arguments);
+        let quorum = fixture.client.map().quorum;
+        assert_eq!((quorum.n(), quorum.r(), quorum.w()), (3, 2, 2), "what the promises are about");
+        fixture
+    }
+
+    /// The same, for a test that starts at another replication factor than 3.
+    pub(crate) fn with_any_quorum(arguments: &[&str]) -> Self {
         let lab = Lab::on_disk();
         let cluster = lab.dev(arguments);
         let profiles = Profiles::load(Some(&lab.config_home().join("dynamo/config.toml"))).unwrap();
@@ -56,8 +64,6 @@ impl Fixture {
                 Administrator::connect(&profile).await.unwrap(),
             )
         });
-        let quorum = client.map().quorum;
-        assert_eq!((quorum.n(), quorum.r(), quorum.w()), (3, 2, 2), "what the promises are about");
         Self {
             cluster,
             runtime,

@@ -63,6 +63,11 @@ pub(crate) struct Report {
 impl Load {
     /// Begins; waits until it has got going.
     pub(crate) fn start(fixture: &Fixture) -> Self {
+        Self::start_with(fixture, CLIENTS)
+    }
+
+    /// The same with this many clients.
+    pub(crate) fn start_with(fixture: &Fixture, count: usize) -> Self {
         let work = Arc::new(Work {
             client: fixture.client.clone(),
             bucket: fixture.bucket.clone(),
@@ -72,11 +77,11 @@ impl Load {
             timeline: Timeline::default(),
         });
         let mut clients = JoinSet::new();
-        for client in 0..CLIENTS {
+        for client in 0..count {
             clients.spawn_on(Arc::clone(&work).work(client), fixture.runtime.handle());
         }
         let load = Self { work, clients };
-        load.await_more(CLIENTS * 10);
+        load.await_more(count * 10);
         load
     }
 

@@ -8,7 +8,9 @@
 //! | [`lost_disk`] | a node comes back without its data |
 //! | [`full_disk`] | a node has no room for writes |
 //! | [`ring`] | nodes join and leave while clients work, and nodes are killed in the middle of it |
+//! | [`replicas`] | the replication factor changes while clients work |
 //! | [`zone`] | one of three zones is killed as a whole |
+//! | [`zone_cut`] | one of three distant zones is cut off while clients work in all of them |
 //! | [`agreement`] | two administrators want to change it at once, or one does without a majority |
 //! | [`departed`] | nodes that left, or were removed, start again with their old data |
 //! | [`deletes`] | keys are deleted while nodes die, freeze, are away for long, or come back with an old disk |
@@ -22,7 +24,8 @@
 //!
 //! Behind them: `fixture` (the cluster and who looks at it), `steward` (what an administrator does, and what has to come of
 //! it), `onlooker` (what nodes say of deleted keys, conflicts, and what they have set aside), `disks` (what befalls a node's
-//! files), `door` (one node asked directly, without the client's help), `ledger` (what was acknowledged, and holding the
+//! files), `door` (one node asked directly, without the client's help), `gateways` (HTTP and Redis clients),
+//! `ledger` (what was acknowledged, and holding the
 //! cluster to it), `load` (clients at work), `shoppers` (clients that all want the same few keys), `history` (what those did
 //! and saw, and judging the cluster by it), `timeline` (how long requests took, printed and never judged).
 //!
@@ -41,6 +44,7 @@ mod disks;
 mod door;
 mod fixture;
 mod full_disk;
+mod gateways;
 mod history;
 mod ledger;
 mod levelling;
@@ -49,6 +53,7 @@ mod lost_disk;
 mod onlooker;
 mod opening;
 mod refusals;
+mod replicas;
 mod restart;
 mod ring;
 mod shoppers;
@@ -57,3 +62,4 @@ mod timeline;
 mod types;
 mod under_load;
 mod zone;
+mod zone_cut;

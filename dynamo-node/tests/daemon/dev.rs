@@ -363,6 +363,50 @@ fn nodes_are_added_beside_a_running_cluster_stopped_alone_and_taken_up_again() {
 }
 
 #[test]
+fn zones_are_cut_and_healed_and_survive_a_restart_with_an_extra_node() {
+    let lab = Lab::new();
+    // Longer than a socket address can be.
+    let directory = format!("{}/wide", "d".repeat(120));
+    let select = ["--dir", &directory];
+    let dev = |arguments: &[&str]| lab.run("dynamo-node", &[&["dev"], arguments, &select].concat());
+    let cluster =
+        lab.dev(&[&select[..], &["--zones", "3", "--latency", "5ms", "--partitions", "16"]].concat());
+    assert!(await_until(PATIENCE, || cluster.said().iter().any(|line| line.starts_with("Ctrl-C"))));
+    let said = cluster.said();
+    let paste = |verb: &str| {
+        let line = said.iter().find(|line| line.contains(verb)).unwrap();
+        lab.shell(line).expect_code(0).text().to_owned()
+    };
+    let all_three = ["put", "k", "v", "--w", "3", "--timeout", "2s"];
+
+    assert!(paste(" cut c ").contains("cut off"));
+    assert_ne!(lab.ctl(&all_three).code, 0);
+    assert!(dev(&["cut", "x"]).expect_code(2).stderr.contains("the zones are a, b, c"));
+    dev(&["--clean", "heal"]).expect_code(2);
+    assert!(!paste(" heal ").contains("cut off"));
+    assert!(await_until(PATIENCE, || lab.ctl(&all_three).code == 0));
+    assert!(cluster.bytes_between_zones() > 0);
+
+    let four = Added::start(&lab, &[&select[..], &["--zone", "b"]].concat());
+    let address = four.address;
+    assert!(await_until(PATIENCE, || lab.ctl(&["node", "list"]).text().contains(&address.to_string())));
+    four.stop();
+    cluster.cut("b");
+    cluster.stop().expect_code(0);
+    assert!(dev(&["zones"]).expect_code(1).stderr.contains("is not running"));
+    // A refused --clean keeps the data.
+    dev(&["--clean", "--zones", "4", "--nodes", "3"]).expect_code(2);
+
+    let cluster = lab.dev(&[&select[..], &["--latency", "1ms"]].concat());
+    let zones = dev(&["zones"]).expect_code(0).text().to_owned();
+    assert!(zones.contains("node-2, node-4") && zones.contains("1 ms one way"), "{zones}");
+    assert!(!zones.contains("cut off"), "{zones}");
+    let user = User::of(&lab, &cluster);
+    assert!(user.get("k").contains(&"v".to_owned()));
+    assert!(await_until(PATIENCE, || user.runtime.block_on(user.observer.whoami(address)).is_ok()));
+}
+
+#[test]
 fn a_signal_while_it_starts_is_an_orderly_end() {
     let lab = Lab::on_disk();
     let mut dev = lab.command("dynamo-node");

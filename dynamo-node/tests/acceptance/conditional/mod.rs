@@ -3,13 +3,13 @@
 #[path = "../../../sim/src/check/linearizable.rs"]
 #[expect(unreachable_pub, reason = "the simulator exports it")]
 mod linearizable;
-mod recording;
+pub(crate) mod recording;
 mod session;
 
 use self::recording::Recording;
 use crate::fixture::{Fixture, NODES};
 
-const LINEARIZABLE: &str = "linearizable";
+pub(crate) const LINEARIZABLE: &str = "linearizable";
 
 #[test]
 fn histories_are_linearizable_under_kills_a_pause_and_a_join() {

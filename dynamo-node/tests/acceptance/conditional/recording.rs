@@ -22,7 +22,7 @@ const TICK_US: u64 = 50_000;
 /// What every key needs in every phase.
 const WRITES_MIN: usize = 12;
 
-pub(super) struct Recording {
+pub(crate) struct Recording {
     start: Instant,
     keys: Vec<(Target, Arc<Mutex<Vec<Operation>>>)>,
     is_over: Arc<AtomicBool>,
@@ -30,18 +30,23 @@ pub(super) struct Recording {
 }
 
 impl Recording {
-    pub(super) fn start(fixture: &Fixture) -> Self {
+    pub(crate) fn start(fixture: &Fixture) -> Self {
+        Self::start_with(fixture, KEYS_PER_BUCKET, CLIENTS)
+    }
+
+    /// The same with this many keys in each bucket, and clients for each key.
+    pub(crate) fn start_with(fixture: &Fixture, keys_per_bucket: u64, clients: usize) -> Self {
         let targets =
-            (0..KEYS_PER_BUCKET).flat_map(|n| [LINEARIZABLE, "default"].map(|bucket| Target::new(bucket, n)));
+            (0..keys_per_bucket).flat_map(|n| [LINEARIZABLE, "default"].map(|bucket| Target::new(bucket, n)));
         let keys = targets.map(|target| (target, Arc::default())).collect();
         let start = Instant::now();
         let mut recording = Self { start, keys, is_over: Arc::default(), sessions: Vec::new() };
-        for client in fixture.newcomers(CLIENTS) {
+        for client in fixture.newcomers(clients) {
             for (n, (target, history)) in (0..).zip(&recording.keys) {
                 let mut session = Session::new(client.clone(), target.clone(), recording.sessions.len());
                 let (history, is_over) = (Arc::clone(history), Arc::clone(&recording.is_over));
                 // Staggered, so that a fault always finds requests in flight.
-                let offset = n * TICK_US / (2 * KEYS_PER_BUCKET);
+                let offset = n * TICK_US / (2 * keys_per_bucket);
                 recording.sessions.push(fixture.runtime.spawn(async move {
                     while !is_over.load(Ordering::Relaxed) {
                         let until_tick = TICK_US - (since(start) + offset) % TICK_US;
@@ -57,7 +62,7 @@ impl Recording {
 
     /// Causes an event, then waits until every key has applied enough writes that began after it.
     #[expect(clippy::print_stdout, reason = "stalls are reported, not asserted")]
-    pub(super) fn phase<T>(&self, name: &str, event: impl FnOnce() -> T) -> T {
+    pub(crate) fn phase<T>(&self, name: &str, event: impl FnOnce() -> T) -> T {
         let before = since(self.start);
         let result = event();
         let after = since(self.start);
@@ -90,7 +95,7 @@ impl Recording {
         result
     }
 
-    pub(super) fn check(self, fixture: &Fixture) {
+    pub(crate) fn check(self, fixture: &Fixture) {
         self.is_over.store(true, Ordering::Relaxed);
         self.sessions.into_iter().for_each(|session| fixture.runtime.block_on(session).unwrap());
         for (target, history) in self.keys {

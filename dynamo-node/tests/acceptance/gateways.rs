@@ -1,0 +1,61 @@
+//! Minimal blocking clients for a node's HTTP and Redis ports. Keys and values are short, plain text.
+
+use std::error::Error;
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::{SocketAddr, TcpStream};
+
+use dynamo_node::Config;
+use dynamo_testkit::patience::PATIENCE;
+
+use crate::fixture::Fixture;
+
+pub(crate) type Outcome<T> = Result<T, Box<dyn Error + Send + Sync>>;
+
+/// The bucket that Redis clients use by default.
+pub(crate) const REDIS_BUCKET: &str = "redis-0";
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Gateway {
+    http: SocketAddr,
+    redis: SocketAddr,
+}
+
+impl Gateway {
+    pub(crate) fn of(fixture: &Fixture, n: usize) -> Self {
+        let gateway = Config::read(&fixture.cluster.node(n).join("node.toml")).unwrap().gateway;
+        Self { http: gateway.http_listen.unwrap(), redis: gateway.redis_listen.unwrap() }
+    }
+
+    /// Sends a request about a key of the default bucket, and returns the body of a successful response.
+    pub(crate) fn http(self, method: &str, key: &str, body: &str) -> Outcome<String> {
+        let (host, length) = (self.http, body.len());
+        let head = format!("{method} /v1/buckets/default/keys/{key} HTTP/1.0\r\nHost: {host}");
+        let mut response = String::new();
+        send(host, &format!("{head}\r\nContent-Length: {length}\r\n\r\n{body}"))?
+            .read_to_string(&mut response)?;
+        match response.split_once("\r\n\r\n") {
+            Some((head, body)) if head.split(' ').nth(1).is_some_and(|status| status.starts_with('2')) => {
+                Ok(body.to_owned())
+            }
+            _ => Err(response.into()),
+        }
+    }
+
+    /// Sends an inline command, and returns its status or value.
+    pub(crate) fn redis(self, command: &str) -> Outcome<String> {
+        let mut lines = send(self.redis, &format!("{command}\r\n"))?.lines();
+        let mut next = || Outcome::Ok(lines.next().ok_or("the connection was closed")??);
+        match next()? {
+            line if line.starts_with('+') => Ok(line),
+            line if line.starts_with('$') && line != "$-1" => next(),
+            line => Err(line.into()),
+        }
+    }
+}
+
+fn send(address: SocketAddr, request: &str) -> Outcome<BufReader<TcpStream>> {
+    let mut stream = TcpStream::connect(address)?;
+    stream.set_read_timeout(Some(PATIENCE))?;
+    stream.write_all(request.as_bytes())?;
+    Ok(BufReader::new(stream))
+}
