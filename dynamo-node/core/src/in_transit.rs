@@ -2,7 +2,7 @@
 //!
 //! By Little's law, a link holds as much as completes in one round-trip time. A window that is larger than the
 //! local one by just that amount keeps a distant link busy, and queues no more ahead of requests than the
-//! local one does. On a link without distance it adds nothing.
+//! local one does, except briefly while it opens. On a link without distance it adds nothing.
 
 use std::collections::BTreeMap;
 
@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     /// Sends over a link that carries `per_ms` units a millisecond. Returns how many arrive in the tenth
-    /// second, and the longest queue before the link.
+    /// second, and the longest queue before the link in that second.
     fn transfer(round_trip_ms: u64, per_ms: usize) -> (usize, usize) {
         let (mut transit, mut link) = (InTransit::default(), VecDeque::new());
         let (mut in_flight, mut queued, mut queued_max, mut arrived) = (0, 0, 0, 0);
@@ -63,7 +63,8 @@ mod tests {
             }
             let more = transit.window(now, 500, 8_000).saturating_sub(in_flight);
             (in_flight, queued) = (in_flight + more, queued + more);
-            queued_max = queued_max.max(queued);
+            assert!(queued <= 2 * 500, "while the window opens: {queued}");
+            queued_max = if ms >= 9_000 { queued_max.max(queued) } else { 0 };
             let sent = queued.min(per_ms);
             queued -= sent;
             link.push_back((ms + round_trip_ms + 1, sent));
@@ -76,7 +77,7 @@ mod tests {
         for (round_trip_ms, per_ms) in [(0, 50), (80, 50), (80, 1), (300, 10)] {
             let (arrived, queued_max) = transfer(round_trip_ms, per_ms);
             assert_eq!(arrived, per_ms * 1_000, "{round_trip_ms} ms");
-            assert!(queued_max <= 500 + per_ms, "{round_trip_ms} ms: {queued_max}");
+            assert!(queued_max <= 500, "{round_trip_ms} ms: {queued_max}");
         }
     }
 
