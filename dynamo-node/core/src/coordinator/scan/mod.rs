@@ -43,6 +43,9 @@ const ROUND_TRIPS: u64 = 3;
 /// How long a round waits for a near member that is up and that it can do without.
 const STRAGGLER_MS: u64 = 100;
 
+/// The same for digests. They need every member, and without them a backup reads the partitions in full.
+const DIGEST_STRAGGLER_MS: u64 = 400;
+
 /// A page that has made progress ends after so long, before its client tries another node.
 const PAGE_MS: u64 = 500;
 
@@ -244,7 +247,8 @@ impl Scan {
     fn has_heard_enough(&self, cx: &Context<'_>, view: View<'_>) -> bool {
         let is_new = |node: &NodeId| !self.unheard.contains(node);
         let missing = self.unheard.len() + self.round.awaited().filter(is_new).count();
-        let wait_ms = STRAGGLER_MS + ROUND_TRIPS * self.round.round_trip_ms(view);
+        let straggler_ms = if self.page.form == Form::Digests { DIGEST_STRAGGLER_MS } else { STRAGGLER_MS };
+        let wait_ms = straggler_ms + ROUND_TRIPS * self.round.round_trip_ms(view);
         let is_late = cx.now.monotonic >= self.round_began.plus_ms(wait_ms);
         // A client that cannot choose R gets the answer of every member that is up.
         let is_late = is_late && (!self.page.form.is_legacy() || missing <= 1);
