@@ -107,7 +107,7 @@ fn typing_filters_commands_and_leaves() {
             let (model, ..) = draw(app, (80, 24));
             app.press(KeyEvent::new(code, KeyModifiers::NONE), &keymap, &model);
         }
-        draw(app, (80, 24)).2
+        draw(app, (80, 24)).2.split_whitespace().collect::<Vec<_>>().join(" ")
     };
     let filtered = type_in(&mut app, "/node-2\n");
     assert!(filtered.contains("node-2 UN") && !filtered.contains("node-1 UN"), "{filtered}");

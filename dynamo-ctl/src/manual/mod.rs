@@ -25,6 +25,7 @@ const ENVIRONMENT: &[(&str, &str)] = &[
     ("DYNAMO_TIMEOUT", "Default for `--timeout`."),
     ("DYNAMO_OUTPUT", "Default for `--output`."),
     ("DYNAMO_BUCKET", "Default for `--bucket` in commands that work with keys."),
+    ("DYNAMO_ZONE", "The zone whose replicas coordinate requests. It overrides `zone` in the profile."),
     ("NO_COLOR, CLICOLOR_FORCE, TERM", "Control colour unless `--color` is given."),
 ];
 

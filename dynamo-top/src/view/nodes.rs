@@ -79,7 +79,7 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
             match column.title {
                 "ZONE" => {
                     (column.drop_order, column.width_min) =
-                        (1, longest.clamp(column.width_min, column.width_max))
+                        (1, longest.clamp(column.width_min, column.width_max));
                 }
                 "DECIDED" => column.drop_order = 6,
                 _ => {}
