@@ -102,6 +102,8 @@ pub struct Workload {
     pub history: History,
     /// A changed context was taken.
     pub forgery: Option<(u64, String)>,
+    /// Machines that retries avoid, as a real client's failure detector would. A first attempt may still go there.
+    pub unreachable: Vec<usize>,
     manners: Manners,
     clients: Vec<Client>,
     calls: BTreeMap<CallId, usize>,
@@ -127,6 +129,7 @@ impl Workload {
         Self {
             history,
             forgery: None,
+            unreachable: Vec::new(),
             manners,
             clients,
             calls: BTreeMap::new(),
@@ -257,6 +260,9 @@ impl Workload {
         let prefers_zone = world.setup.wan.is_some() && operation.call == CallId(0) && world.rng.chance(900);
         let nearest = if prefers_zone { world.nearest(zone, operation.asked.token) } else { None };
         operation.at = nearest.unwrap_or_else(|| whom(world, operation.at));
+        while operation.call != CallId(0) && self.unreachable.contains(&operation.at) {
+            operation.at = whom(world, operation.at);
+        }
         let sent_once = self.sent_once(client, &operation).map(|(puts, token)| puts.take(token));
         let mut request = operation.request.clone();
         request.sent_once = sent_once.unwrap_or_default();

@@ -153,3 +153,10 @@ fn a_partition_that_a_wiped_member_gains_needs_only_its_transfer() {
     let report = run(Options::without_types(493_004_439), Trace::default());
     assert!(report.violations.is_empty(), "{report}");
 }
+
+/// The client tried eight nodes in a row in the zone that was cut off, and reached another only at its deadline.
+#[test]
+fn a_client_does_not_keep_retrying_in_a_zone_that_is_cut_off() {
+    let report = run_seed(541_004_118);
+    assert!(report.violations.is_empty(), "{report}");
+}

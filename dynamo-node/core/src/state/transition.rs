@@ -231,7 +231,7 @@ impl ClusterState {
             steps |= self.turn_back(&mut transition, facts);
         }
         steps |= self.hand_over(&mut transition, facts);
-        steps |= self.start_more(&mut transition);
+        steps |= self.start_more(&mut transition, facts);
         let before = transition.dropping.len();
         let members = &self.members;
         // Who leaves is waited for, down or not: it may hold what nobody else does. Who stays has a copy too many, no more;
@@ -351,7 +351,7 @@ impl ClusterState {
         steps
     }
 
-    fn start_more(&mut self, transition: &mut Transition) -> bool {
+    fn start_more(&mut self, transition: &mut Transition, facts: &Facts<'_>) -> bool {
         let in_motion = transition.moves.values().filter(|moving| moving.phase != Phase::Old).count();
         let room = (self.limits.partitions_at_once.max(1) as usize).saturating_sub(in_motion);
         if self.limits.is_paused {
@@ -360,6 +360,12 @@ impl ClusterState {
         let mut steps = false;
         let waiting = transition.moves.iter_mut().filter(|(_, moving)| moving.phase == Phase::Old);
         for (&partition, moving) in waiting.take(room) {
+            // A resize may need joiners for its quorum, and they ignore writes until they have stored a version.
+            let is_ready = |node: &NodeId| (facts.version_of)(*node) > 0 || (facts.is_down)(*node);
+            if self.is_resize(self.ring.owners(partition), &moving.next) && !moving.next.iter().all(is_ready)
+            {
+                continue;
+            }
             moving.phase = Phase::Joint;
             self.epochs.insert(partition, self.version);
             steps = true;

@@ -213,3 +213,18 @@ fn a_change_that_replaces_every_member_ends_though_its_last_version_is_lost_at_f
         }
     }
 }
+
+#[test]
+fn writes_do_not_wait_for_joiners_that_have_not_heard_of_their_admission() {
+    let mut fixture = cluster(1, 1);
+    fixture.arrive(2);
+    fixture.arrive(3);
+    stage(&mut fixture, &[join(2), join(3)], 3).unwrap();
+    fixture.is_lost = |body| matches!(body, Body::Delta(_));
+    let operation = commit(&mut fixture);
+    fixture.pass(500);
+    fixture.put(1, "cart", "milk");
+    fixture.is_lost = |_| false;
+    assert_eq!(fixture.wait(1, operation), OperationState::Done);
+    assert_eq!(fixture.get(3, "cart"), ["milk"]);
+}

@@ -74,12 +74,14 @@ impl Run {
         world.was_disturbed = true;
         world.cut_off(zone);
         let away = world.setup.machines_in(zone);
+        self.workload.unreachable.clone_from(&away);
         self.pause(self.options.setup.config.down_after_ms * 1_000 + 500_000)?;
         if self.serve(&format!("zone {zone} is cut off"))? {
             self.world.sometimes.count("served with a zone cut off");
         }
         self.update_all(None, &away)?;
         self.increment_without(&away)?;
+        self.workload.unreachable.clear();
         self.world.network.heal();
         self.world.look_at_links();
         Ok(true)
