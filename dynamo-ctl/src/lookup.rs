@@ -68,12 +68,12 @@ pub fn zone<'a>(nodes: &'a [NodeView], typed: &Name) -> Result<Vec<&'a NodeView>
     Ok(found)
 }
 
-/// Whether a `NODE_OR_ZONE` argument means a zone. A node of the same name takes precedence.
+/// Whether a name means a zone. A node of the same name takes precedence.
 pub fn is_zone(nodes: &[NodeView], typed: &Name) -> bool {
     nodes.iter().all(|node| node.name != *typed) && zones(nodes).contains(&typed)
 }
 
-/// The members that a `NODE_OR_ZONE` argument means.
+/// The members that the name of a node or a zone means.
 pub fn node_or_zone<'a>(nodes: &'a [NodeView], typed: &Name) -> Result<Vec<&'a NodeView>, Problem> {
     if is_zone(nodes, typed) {
         return zone(nodes, typed);

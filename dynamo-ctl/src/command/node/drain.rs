@@ -35,8 +35,8 @@ const NODES_SHOWN: usize = 5;
 /// node or running --undo ends the drain.
 #[derive(Debug, Args)]
 pub(super) struct NodeDrain {
-    /// The node, by name or id, or the zone.
-    #[arg(value_name = "NODE_OR_ZONE", required_unless_present = "zone")]
+    /// The node, by name or id, or a zone.
+    #[arg(value_name = "NODE", required_unless_present = "zone")]
     node: Option<Name>,
     /// The zone, even if a node has the same name.
     #[arg(long, value_name = "ZONE", conflicts_with = "node")]
