@@ -15,8 +15,8 @@ use crate::server::{ServerContext, peer};
 /// Longest pause between two dials of one node. Shorter than the transport's own: a member that comes back is wanted.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
-/// A dial that is younger than this is not begun anew when the other end calls. It doubles with each new
-/// beginning, or two distant nodes could interrupt each other's handshakes for ever.
+/// A connection attempt younger than this is not restarted when the peer dials in. The limit doubles with each
+/// restart, or two distant nodes could interrupt each other's handshakes indefinitely.
 const FRESH: Duration = Duration::from_millis(250);
 
 /// What dials one node.
