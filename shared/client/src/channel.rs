@@ -13,7 +13,8 @@ use shared::wire::protocol::{decode_from, encode_for};
 use crate::address::resolve_within;
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
 use crate::profile::Profile;
-use crate::request::call::{deadline_after, is_known_unapplied, too_old, verdict};
+use crate::request::attempt::{is_known_unapplied, too_old};
+use crate::request::call::{deadline_after, verdict};
 use crate::settings::Settings;
 
 /// Links on one plane.

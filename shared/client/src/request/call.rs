@@ -8,36 +8,31 @@ use std::cmp::Reverse;
 use std::collections::{BTreeSet, VecDeque};
 use std::future::poll_fn;
 use std::net::SocketAddr;
-use std::pin::{Pin, pin};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::pin::pin;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use dynamo_transport::{Connection, LinkError, Pool};
+use dynamo_transport::{LinkError, Pool};
 use foldhash::HashMap;
 use shared::error::{Failure, Outcome};
 use shared::id::RequestId;
 use shared::sent_once::SentOnce;
 use shared::token::Token;
-use shared::wire::Plane;
-use shared::wire::protocol::{TooOld, decode_from, encode_for};
 use shared::wire::rpc::{Answer, Options, Request, Response, Verb};
 use shared::wire::trace::Traced;
-use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::clock::{StampClock, now_ms};
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
 use crate::keys::ScanMemory;
+use crate::request::attempt::{Ended, InFlight, dial_and_attempt, is_known_unapplied};
 use crate::request::distance::Distances;
 use crate::request::failure_detector::FailureDetector;
 use crate::request::latency::Latencies;
 use crate::request::route::Candidate;
 use crate::request::throttle::Throttle;
 use crate::settings::{AttemptTimeouts, Settings};
-
-/// Subtracted from the node's timeout, so that its error arrives before the client's deadline.
-const WAY_BACK_MAX: Duration = Duration::from_millis(100);
 
 /// A read in a linearizable bucket takes two round trips between zones: to the proposer, and from there to a majority.
 const HEDGE_ROUND_TRIPS: u32 = 3;
@@ -263,47 +258,6 @@ struct CallState<'a> {
     overloaded: Option<Duration>,
 }
 
-/// An attempt that has not ended.
-struct InFlight {
-    candidate: Candidate,
-    response: Pin<Box<dyn Future<Output = Ended> + Send + Sync>>,
-    since: Instant,
-    /// How long it may take before the next is asked as well.
-    timeouts: AttemptTimeouts,
-    /// On what the request has left this machine, once it has.
-    sent: Arc<OnceLock<Sent>>,
-    /// How many packets had come when that was last seen to change, and when that was.
-    heard: Option<(u64, Instant)>,
-}
-
-/// A request that has left this machine.
-#[derive(Debug)]
-struct Sent {
-    connection: Connection,
-    at: Instant,
-    /// How many packets had come from the node by then.
-    heard: u64,
-}
-
-impl InFlight {
-    /// When to try the next node. Each packet received postpones it.
-    fn failover_at(&mut self, now: Instant) -> Instant {
-        let AttemptTimeouts { to_dial, in_silence, to_answer } = self.timeouts;
-        let Some(sent) = self.sent.get() else { return self.since + to_dial };
-        let packets = sent.connection.packets_heard();
-        let (before, at) = self.heard.unwrap_or((sent.heard, sent.at));
-        let at = if packets == before { at } else { now };
-        self.heard = Some((packets, at));
-        (at + in_silence).min(self.since + to_answer)
-    }
-
-    fn is_sent(&self) -> bool {
-        self.sent.get().is_some()
-    }
-}
-
-type Ended = Result<Response, Trouble>;
-
 impl<'a> CallState<'a> {
     fn new(
         dispatcher: &'a Dispatcher,
@@ -369,19 +323,9 @@ impl<'a> CallState<'a> {
         let Some(candidate) = self.ahead.pop_front() else { return self.next_round(now) };
         let timeouts = self.dispatcher.timeouts(self.deadline.saturating_duration_since(now));
         self.next_at = now + timeouts.to_dial.min(timeouts.in_silence);
-        let sent = Arc::<OnceLock<Sent>>::default();
-        let (pool, address) = (&self.dispatcher.pool, candidate.address);
-        let request = self.request_for(address);
-        let response: Pin<Box<dyn Future<Output = Ended> + Send + Sync>> = match pool
-            .standing(address, Plane::Client)
-        {
-            Some(connection) => Box::pin(attempt(connection, request, self.deadline, Arc::clone(&sent))),
-            None => {
-                Box::pin(dial_and_attempt(pool.clone(), address, request, self.deadline, Arc::clone(&sent)))
-            }
-        };
-        self.latest = Some(address);
-        self.open_attempts.push(InFlight { candidate, response, since: now, timeouts, sent, heard: None });
+        let (pool, request) = (&self.dispatcher.pool, self.request_for(candidate.address));
+        self.latest = Some(candidate.address);
+        self.open_attempts.push(InFlight::start(pool, candidate, request, timeouts, (now, self.deadline)));
     }
 
     /// How long the node has for it is known only when it leaves.
@@ -573,52 +517,6 @@ pub(crate) fn verdict(attempts: Attempts, reached: bool) -> ClientError {
         None if distrusted => ClientError::NotAuthorised { attempts },
         None => ClientError::NoNodeReachable { attempts },
     }
-}
-
-/// Whether the error proves that the request was not executed.
-pub(crate) fn is_known_unapplied(error: &LinkError) -> bool {
-    !matches!(error, LinkError::Closed { .. } | LinkError::Malformed { .. } | LinkError::Deadline { .. })
-}
-
-/// In a task of its own, so that the request leaves even if its caller is busy with something else by then.
-async fn dial_and_attempt(
-    pool: Pool,
-    address: SocketAddr,
-    request: Request,
-    deadline: Instant,
-    sent: Arc<OnceLock<Sent>>,
-) -> Ended {
-    // The task ends when the set is dropped.
-    let mut task = JoinSet::new();
-    task.spawn(async move {
-        let connection = pool.connection(address, Plane::Client, deadline).await.map_err(Trouble::Link)?;
-        attempt(connection, request, deadline, sent).await
-    });
-    let ended = task.join_next().await.expect("one was spawned");
-    ended.unwrap_or_else(|error| Err(Trouble::Strange(error.to_string())))
-}
-
-/// Asks one node, and waits until it answers or the link is lost.
-async fn attempt(
-    connection: Connection,
-    mut request: Request,
-    deadline: Instant,
-    sent: Arc<OnceLock<Sent>>,
-) -> Ended {
-    let left = deadline.saturating_duration_since(Instant::now());
-    let given = left.saturating_sub(WAY_BACK_MAX.min(left / 10));
-    request.timeout_ms = u32::try_from(given.as_millis()).unwrap_or(u32::MAX).max(1);
-    let protocol = connection.protocol();
-    let request = encode_for(protocol, &request).map_err(too_old)?;
-    let heard = connection.packets_heard();
-    sent.get_or_init(|| Sent { connection: connection.clone(), at: Instant::now(), heard });
-    let answer = connection.ask_without_deadline(request).await.map_err(Trouble::Link)?;
-    decode_from(protocol, "response", &answer).map_err(|error| Trouble::Strange(error.to_string()))
-}
-
-/// The node is too old for this request, so nothing was sent.
-pub(crate) fn too_old(error: TooOld) -> Trouble {
-    Trouble::Failure(Failure::Refused { reason: format!("{error}; the request was not sent") })
 }
 
 /// The deadline for a timeout, capped to avoid overflow.

@@ -1,5 +1,6 @@
 //! The request path: routing, failover, hedging and overload control.
 
+pub(crate) mod attempt;
 pub(crate) mod call;
 pub(crate) mod distance;
 mod failure_detector;

@@ -1,0 +1,126 @@
+//! One attempt of a call: a request to one node.
+
+use std::net::SocketAddr;
+use std::pin::Pin;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use dynamo_transport::{Connection, LinkError, Pool};
+use shared::error::Failure;
+use shared::wire::Plane;
+use shared::wire::protocol::{TooOld, decode_from, encode_for};
+use shared::wire::rpc::{Request, Response};
+use tokio::task::JoinSet;
+use tokio::time::Instant;
+
+use crate::error::Trouble;
+use crate::request::route::Candidate;
+use crate::settings::AttemptTimeouts;
+
+/// Subtracted from the node's timeout, so that its error arrives before the client's deadline.
+const WAY_BACK_MAX: Duration = Duration::from_millis(100);
+
+pub(super) type Ended = Result<Response, Trouble>;
+
+/// An attempt that has not ended.
+pub(super) struct InFlight {
+    pub(super) candidate: Candidate,
+    pub(super) response: Pin<Box<dyn Future<Output = Ended> + Send + Sync>>,
+    pub(super) since: Instant,
+    /// How long it may take before the next is asked as well.
+    pub(super) timeouts: AttemptTimeouts,
+    /// On what the request has left this machine, once it has.
+    sent: Arc<OnceLock<Sent>>,
+    /// How many packets had come when that was last seen to change, and when that was.
+    heard: Option<(u64, Instant)>,
+}
+
+/// A request that has left this machine.
+#[derive(Debug)]
+pub(super) struct Sent {
+    connection: Connection,
+    at: Instant,
+    /// How many packets had come from the node by then.
+    heard: u64,
+}
+
+impl InFlight {
+    /// Sends the request when it is first polled, and dials first if there is no connection.
+    pub(super) fn start(
+        pool: &Pool,
+        candidate: Candidate,
+        request: Request,
+        timeouts: AttemptTimeouts,
+        (since, deadline): (Instant, Instant),
+    ) -> Self {
+        let (sent, address) = (Arc::<OnceLock<Sent>>::default(), candidate.address);
+        let response: Pin<Box<dyn Future<Output = Ended> + Send + Sync>> = match pool
+            .standing(address, Plane::Client)
+        {
+            Some(connection) => Box::pin(attempt(connection, request, deadline, Arc::clone(&sent))),
+            None => Box::pin(dial_and_attempt(pool.clone(), address, request, deadline, Arc::clone(&sent))),
+        };
+        Self { candidate, response, since, timeouts, sent, heard: None }
+    }
+
+    /// When to try the next node. Each packet received postpones it.
+    pub(super) fn failover_at(&mut self, now: Instant) -> Instant {
+        let AttemptTimeouts { to_dial, in_silence, to_answer } = self.timeouts;
+        let Some(sent) = self.sent.get() else { return self.since + to_dial };
+        let packets = sent.connection.packets_heard();
+        let (before, at) = self.heard.unwrap_or((sent.heard, sent.at));
+        let at = if packets == before { at } else { now };
+        self.heard = Some((packets, at));
+        (at + in_silence).min(self.since + to_answer)
+    }
+
+    pub(super) fn is_sent(&self) -> bool {
+        self.sent.get().is_some()
+    }
+}
+
+/// In a task of its own, so that the request leaves even if its caller is busy with something else by then.
+pub(super) async fn dial_and_attempt(
+    pool: Pool,
+    address: SocketAddr,
+    request: Request,
+    deadline: Instant,
+    sent: Arc<OnceLock<Sent>>,
+) -> Ended {
+    // The task ends when the set is dropped.
+    let mut task = JoinSet::new();
+    task.spawn(async move {
+        let connection = pool.connection(address, Plane::Client, deadline).await.map_err(Trouble::Link)?;
+        attempt(connection, request, deadline, sent).await
+    });
+    let ended = task.join_next().await.expect("one was spawned");
+    ended.unwrap_or_else(|error| Err(Trouble::Strange(error.to_string())))
+}
+
+/// Asks one node, and waits until it answers or the link is lost.
+async fn attempt(
+    connection: Connection,
+    mut request: Request,
+    deadline: Instant,
+    sent: Arc<OnceLock<Sent>>,
+) -> Ended {
+    let left = deadline.saturating_duration_since(Instant::now());
+    let given = left.saturating_sub(WAY_BACK_MAX.min(left / 10));
+    request.timeout_ms = u32::try_from(given.as_millis()).unwrap_or(u32::MAX).max(1);
+    let protocol = connection.protocol();
+    let request = encode_for(protocol, &request).map_err(too_old)?;
+    let heard = connection.packets_heard();
+    sent.get_or_init(|| Sent { connection: connection.clone(), at: Instant::now(), heard });
+    let answer = connection.ask_without_deadline(request).await.map_err(Trouble::Link)?;
+    decode_from(protocol, "response", &answer).map_err(|error| Trouble::Strange(error.to_string()))
+}
+
+/// The node is too old for this request, so nothing was sent.
+pub(crate) fn too_old(error: TooOld) -> Trouble {
+    Trouble::Failure(Failure::Refused { reason: format!("{error}; the request was not sent") })
+}
+
+/// Whether the error proves that the request was not executed.
+pub(crate) fn is_known_unapplied(error: &LinkError) -> bool {
+    !matches!(error, LinkError::Closed { .. } | LinkError::Malformed { .. } | LinkError::Deadline { .. })
+}
