@@ -29,7 +29,8 @@ pub struct Config {
     pub gossip_interval_ms: u64,
     /// How long a put waits for its quorum before it is also sent to fallback nodes (sloppy quorum).
     ///
-    /// Default 300: keep it above healthy tail latency and well below client timeouts.
+    /// Default 300: keep it above healthy tail latency and well below client timeouts. After twice this time, the put is
+    /// resent to the nodes that have not responded.
     pub reroute_after_ms: u64,
     /// How long a replica has to acknowledge a put before a hint is stored for it (hinted handoff). A value
     /// gets one more millisecond per 1,000 bytes.

@@ -121,6 +121,12 @@ impl Spread {
         self.asked.iter().map(|(&node, &stands_in_for)| Target { node, stands_in_for })
     }
 
+    /// The targets that could still count, and have not responded.
+    pub(super) fn silent(&self) -> impl Iterator<Item = Target> + '_ {
+        self.targets()
+            .filter(|target| self.tallies.awaits(target.node) && !self.misplaced.contains(&target.node))
+    }
+
     /// For whom this node stands in.
     pub(super) fn own_ward(&self) -> Option<NodeId> {
         self.ward_of(self.manner.me)

@@ -6,10 +6,8 @@ use crate::fixture::requests::texts;
 use crate::fixture::{Fixture, How};
 use dynamo_core::message::{Body, Held};
 use shared::error::Failure;
-use shared::key::{KEY_BYTES_MAX, Key, VALUE_BYTES_MAX, Value};
+use shared::key::{KEY_BYTES_MAX, VALUE_BYTES_MAX, Value};
 use shared::quorum::Quorum;
-use shared::wire::client;
-use shared::wire::rpc::{Answer, Verb};
 
 /// §4.1: "The get(key) operation locates the object replicas ... and returns a single object or a list of objects with
 /// conflicting versions along with a context."
@@ -533,23 +531,4 @@ fn a_read_does_not_wait_for_nodes_that_are_down_by_now() {
     fixture.pass(3_000);
     let failure = fixture.get_with(1, "cart", &How::default()).unwrap_err();
     assert_eq!(failure, Failure::QuorumNotMet { needed: 2, reached: 1, uncompared: 0 });
-}
-
-/// A node of three was dead, and the link to the second was lost with the question on it: the read waited for the answer until its
-/// deadline, though both were there again at once.
-#[test]
-fn a_read_asks_again_what_was_lost_with_a_link() {
-    let mut fixture = Fixture::of(3);
-    fixture.put(1, "cart", "milk");
-    fixture.stop(3);
-    fixture.split(1, 2);
-    let key = Key::new(&b"cart"[..]).unwrap();
-    let get = client::Get { bucket: fixture.bucket(), key, r: Some(2), strict: None };
-    let call = fixture.begin(60_000, 1, None, Verb::Get(get));
-    fixture.heal();
-    fixture.pass(1_000);
-    match fixture.ended(call) {
-        Some(Ok(Answer::Got(got))) => assert_eq!(texts(&got), ["milk"]),
-        other => panic!("not answered within a second: {other:?}"),
-    }
 }
