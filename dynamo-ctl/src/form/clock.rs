@@ -8,7 +8,7 @@ use shared::wire::client::ClockEntry;
 
 use crate::units::moment;
 
-/// Digits that tell two starts of a node apart.
+/// The last digits of an actor tell two starts of a node apart. The first ones identify the node.
 const START_DIGITS: usize = 4;
 
 /// The actor of all versions that consensus decided (rule P17). It belongs to no node.
@@ -55,7 +55,7 @@ impl EntryForm {
     /// The node, with its start where another one stands beside it.
     pub fn writer(&self) -> String {
         let node = self.node.as_deref().unwrap_or(&self.actor);
-        match self.actor.get(..START_DIGITS) {
+        match self.actor.get(self.actor.len().saturating_sub(START_DIGITS)..) {
             Some(start) if self.is_one_of_several_starts => format!("{node}#{start}"),
             _ => node.to_owned(),
         }
@@ -91,7 +91,11 @@ mod tests {
             let entry = ClockEntry { actor, node: None, counter: 1, wall_ms: 0 };
             EntryForm::new(&entry, &|_| Some(node.to_owned()))
         };
-        let mut clock = [entry(0x5d3f << 48, "node-3"), entry(0xa << 60, "node-3"), entry(7, "node-1")];
+        let mut clock = [
+            entry(0x0c31_78ec_59e2_5d3f, "node-3"),
+            entry(0x0c31_003a_aee2_a000, "node-3"),
+            entry(7, "node-1"),
+        ];
         assert_eq!(clock_for_people(&clock), "[(node-3, 1), (node-3, 1), (node-1, 1)]");
         tell_starts_apart(clock.iter_mut());
         assert_eq!(clock_for_people(&clock), "[(node-3#5d3f, 1), (node-3#a000, 1), (node-1, 1)]");

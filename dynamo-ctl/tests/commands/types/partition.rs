@@ -1,5 +1,8 @@
 //! Typed keys while nodes are down: what `inspect` shows, and what the hints say.
 
+use std::collections::BTreeSet;
+
+use dynamo_testkit::Lab;
 use serde_json::json;
 
 use super::Shop;
@@ -60,4 +63,22 @@ fn a_single_node_takes_additions_and_explains_a_failed_removal() {
     shop.cluster.restart(1);
     shop.await_output("set members cart --r 3 --strict", "bread\nmilk\n");
     shop.await_current("cart");
+}
+
+#[test]
+fn inspect_tells_the_starts_of_a_node_apart() {
+    let lab = Lab::new();
+    let mut shop = Shop { cluster: lab.dev(&["--nodes", "1", "--partitions", "8"]), lab };
+    shop.ok("bucket set shop --create --conflicts lww");
+    for sum in ["1\n", "2\n", "3\n"] {
+        assert_eq!(shop.ok("counter add visits"), sum);
+        shop.cluster.kill9(1);
+        shop.cluster.restart(1);
+        shop.await_output("counter get visits", sum);
+    }
+    let shown = shop.ok("inspect visits");
+    let writers: BTreeSet<_> = shown.split_whitespace().filter(|word| word.starts_with("node-1#")).collect();
+    // Two random suffixes can collide; three practically never do.
+    assert!(writers.len() > 1, "{shown}");
+    assert_eq!(shop.json("inspect visits")["totals"], json!([{"node": "node-1", "total": "3", "starts": 3}]));
 }
