@@ -13,6 +13,7 @@ use serde_json::Value;
 
 const OVER: &str = "50s";
 
+const NOT_FOUND: i32 = 4;
 const CONDITION_FALSE: i32 = 16;
 
 struct Releases {
@@ -45,9 +46,14 @@ impl Releases {
 
     /// Sends a command to the Redis port of node-3.
     fn redis(&self, cluster: &Cluster, command: &str) -> String {
-        let config = fs::read_to_string(cluster.node(3).join("node.toml")).unwrap();
-        let address = config.lines().find_map(|line| line.strip_prefix("redis_listen = ")).unwrap();
+        let address = gateway(cluster, "redis");
         self.lab.shell(&format!("redis-cli -u redis://{address} {command}")).text().trim().to_owned()
+    }
+
+    /// Sends JSON to a path of bucket `shop` at node-3.
+    fn post(&self, cluster: &Cluster, path: &str, body: &str) -> String {
+        let url = format!("http://{}/v1/buckets/shop/{path}", gateway(cluster, "http"));
+        self.lab.shell(&format!("curl -sS -d '{body}' {url}")).text().to_owned()
     }
 
     fn old(&self) -> Option<&Path> {
@@ -124,6 +130,44 @@ impl Releases {
         }
     }
 
+    fn check_typed_keys_are_disabled(&self, cluster: &Cluster) {
+        for command in ["counter add visits", "set add cart milk", "map set user name Ada"] {
+            let error = self.ctl(&format!("{command} --bucket shop"), 9).stderr;
+            assert!(error.contains("upgrade finish"), "{command}: {error}");
+        }
+        if self.has_gateways_and_backups() {
+            let errors = [
+                self.redis(cluster, "SADD cart milk"),
+                self.redis(cluster, "HSET user name Ada"),
+                self.post(cluster, "counters/visits", r#"{"increment": 1}"#),
+                self.post(cluster, "sets/cart", r#"{"add": ["milk"]}"#),
+                self.post(cluster, "maps/user", r#"{"set": {"name": "Ada"}}"#),
+            ];
+            assert!(errors.iter().all(|error| error.contains("upgrade finish")), "{errors:#?}");
+        }
+        assert_eq!(self.ctl("keys --bucket shop -o name", 0).text(), "");
+    }
+
+    /// "Not found" for a collection would make an old export or backup silently incomplete.
+    fn check_old_tool_on_typed_keys(&self) {
+        let ctl = |line: &str| self.ctl(&format!("{line} --bucket shop"), 0).text().to_owned();
+        for line in ["counter add visits 7", "set add cart milk", "map set user name Ada"] {
+            ctl(line);
+        }
+        self.install(self.old());
+        assert_eq!(ctl("get visits"), "7");
+        let backup = self.has_gateways_and_backups().then_some("backup create typed");
+        for line in ["get cart", "get user", "export"].into_iter().chain(backup) {
+            let read = self.lab.ctl(&line.split(' ').chain(["--bucket", "shop"]).collect::<Vec<_>>());
+            let is_explicit = ![0, NOT_FOUND].contains(&read.code) && read.stderr.contains("0.3");
+            assert!(is_explicit, "{line}: {read:?}");
+        }
+        ctl("put cart plain");
+        ctl("put visits 100 --update");
+        self.install(None);
+        assert_eq!([ctl("get cart"), ctl("counter add visits")], ["plain", "101\n"]);
+    }
+
     /// These become conditional writes when the upgrade is finished.
     fn check_released_redis_commands(&self, cluster: &Cluster) {
         let commands = ["GETSET k a", "GETSET k b", "EXPIRE k 900", "PERSIST k", "GETDEL k", "EXISTS k"];
@@ -157,6 +201,17 @@ impl Releases {
     }
 }
 
+/// An address of node-3, in quotes.
+fn gateway(cluster: &Cluster, protocol: &str) -> String {
+    let (config, setting) = (cluster.node(3).join("node.toml"), format!("{protocol}_listen = "));
+    fs::read_to_string(config)
+        .unwrap()
+        .lines()
+        .find_map(|line| line.strip_prefix(&setting))
+        .unwrap()
+        .to_owned()
+}
+
 /// The sorted `key=value` pairs of an export.
 fn pairs(export: &str) -> Vec<String> {
     let mut pairs = Vec::new();
@@ -184,6 +239,7 @@ fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished
     releases.install(releases.old());
     let mut cluster = lab.dev(&[]);
     lab.ctl(&["put", "first", "kept"]).expect_code(0);
+    releases.ctl("bucket set shop --conflicts lww", 0);
     let load = releases.load("60s");
 
     for node in [2, 3, 1] {
@@ -198,6 +254,7 @@ fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished
     assert!(early.stderr.contains(&format!("node-1 still runs release {release}")), "{}", early.stderr);
     releases.check_diagnostics_with_old_members();
     releases.check_conditional_writes_are_disabled(&cluster);
+    releases.check_typed_keys_are_disabled(&cluster);
     for node in [1, 2] {
         releases.exchange(&mut cluster, node, None);
     }
@@ -217,6 +274,7 @@ fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished
     for bucket in ["locks", "ordinary"] {
         releases.check_old_tool_on_conditional_writes(bucket);
     }
+    releases.check_old_tool_on_typed_keys();
     if releases.has_gateways_and_backups() {
         releases.check_released_redis_commands(&cluster);
         let replies = ["SET k 1 NX", "SET k 5 NX", "INCR k"].map(|command| releases.redis(&cluster, command));

@@ -77,6 +77,14 @@ fn redis_counters_sets_and_hashes_lose_no_update_and_need_no_majority() {
 }
 
 #[test]
+fn a_redis_cart_is_writable_on_both_sides_of_a_partition() {
+    let lab = Lab::new();
+    if lab.has("python3 -c 'import redis'") {
+        script(&lab, &lab.dev(&["--nodes", "4", "--zones", "2", "--partitions", "16"]), "typed_keys_split");
+    }
+}
+
+#[test]
 fn frameworks_run_unmodified_while_a_node_is_killed() {
     let lab = Lab::new();
     if lab.has("python3 -c 'import django' && node -e 'require(\"keyv\")'") {

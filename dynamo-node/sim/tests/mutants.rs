@@ -18,16 +18,16 @@ const SEEDS_MAX: u64 = 250;
 /// Mutants that few seeds catch, with one that does: the search begins there.
 /// A change of the core can move these. Then the test takes minutes, and `--nocapture` shows the new seeds.
 const CAUGHT_BY: &[(Mutant, u64)] = &[
-    (Mutant::IgnoresAccepted, 40),
-    (Mutant::ReapsOverLeftovers, 67),
+    (Mutant::IgnoresAccepted, 55),
+    (Mutant::ReapsOverLeftovers, 182),
     (Mutant::RestoresUnnoticed, 51),
-    (Mutant::AbsenceAlwaysCounts, 6),
+    (Mutant::AbsenceAlwaysCounts, 87),
     (Mutant::MinterOutlivesForgetting, 7),
-    (Mutant::RetrySaidToBeSentOnce, 26),
-    (Mutant::IgnoresBallots, 20),
-    (Mutant::HidesHigherStamp, 12),
-    (Mutant::RestampsDuplicates, 17),
-    (Mutant::ScanOmitsTombstones, 19),
+    (Mutant::RetrySaidToBeSentOnce, 80),
+    (Mutant::IgnoresBallots, 27),
+    (Mutant::HidesHigherStamp, 15),
+    (Mutant::RestampsDuplicates, 42),
+    (Mutant::ScanOmitsTombstones, 20),
     (Mutant::PartitionActor, 43),
     (Mutant::SingleClockExpiry, 39),
 ];

@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use dynamo_testkit::disk;
 use serde_json::Value;
 
 use super::Shop;
@@ -82,4 +83,24 @@ fn incremental_backups_restore_into_a_new_cluster() {
     new.assert_filled("shop");
     new.assert_filled("exact");
     new.fails("get gone", 4, "not found");
+}
+
+#[test]
+fn the_intact_collections_of_a_corrupt_backup_are_restored_whole() {
+    let shop = Shop::open();
+    let carts = (0..40).map(|cart| format!(r#"{{"key": "cart:{cart}", "members": ["eggs", "milk"]}}"#));
+    shop.write("carts.jsonl", carts.collect::<Vec<_>>().join("\n"));
+    shop.ok("import carts.jsonl -b shop");
+    shop.ok("backup create backups -b shop");
+    let layers = fs::read_dir(shop.lab.path().join("backups/layers")).unwrap();
+    let largest = layers.map(|layer| layer.unwrap().path()).max_by_key(|path| path.metadata().unwrap().len());
+    disk::flip(&largest.unwrap());
+
+    let output = shop.run("restore backups -b shop --into copy -o json").expect_code(3);
+    let report: Value = serde_json::from_str(output.text()).unwrap();
+    let [restored, unreadable] =
+        ["restored", "unreadable"].map(|count| report["items"][0][count].as_u64().unwrap());
+    assert!(restored > 0 && unreadable > 0 && restored + unreadable == 40, "{report}");
+    let members = shop.ok("keys -b copy | xargs -n 1 dynamo-ctl set members -b copy");
+    assert_eq!(members, "eggs\nmilk\n".repeat(restored.try_into().unwrap()));
 }

@@ -77,3 +77,22 @@ fn an_update_is_traced_with_its_phases() {
     assert_eq!(shop.ok("map get user name"), "Ada");
     shop.fails("trace cart --increment 1", 5, "holds a set");
 }
+
+#[test]
+fn typed_keys_survive_a_change_of_their_bucket_to_siblings_and_back() {
+    let shop = Shop::open();
+    shop.fill("shop");
+    shop.ok("bucket set shop --conflicts siblings");
+    shop.await_output("set add cart milk 2>/dev/null || echo refused", "refused\n");
+    shop.fails("set add cart tea", 9, "keeps siblings");
+    shop.assert_filled("shop");
+    assert_eq!(shop.ok("counter add visits"), "8\n");
+    shop.ok("put user plain --update");
+    shop.ok("delete binary");
+
+    shop.ok("bucket set shop --conflicts lww");
+    shop.await_output("set add cart tea >/dev/null && echo added", "added\n");
+    assert_eq!(shop.ok("set members cart"), "eggs\nmilk\ntea\n");
+    assert_eq!([shop.ok("counter add visits"), shop.ok("get user")], ["9\n", "plain"]);
+    shop.fails("get binary", 4, "not found");
+}
