@@ -19,7 +19,7 @@ use crate::pending::{Pending, PendingTable, ReapStep};
 use crate::row::Row;
 use crate::state::Edition;
 use crate::store::{LaneOp, Query, Raise, StoreOp, Ticket};
-use crate::time::{Now, Timestamp};
+use crate::time::{Instant, Now, Timestamp};
 
 /// Who asked for an operation, and is to be answered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -77,6 +77,8 @@ pub(crate) struct Context<'a> {
     pub(crate) damaged: &'a mut Vec<Row>,
     /// How long the store took for the request's work that has just completed, in microseconds.
     pub(crate) disk_us: u32,
+    /// While a write is woken: the nodes whose last acknowledgement was for an earlier write, and when that came.
+    pub(crate) earlier_acknowledgements: Vec<(NodeId, Instant)>,
     pub(crate) timing: crate::measure::Observed,
 }
 

@@ -12,6 +12,7 @@ mod overload;
 mod put;
 mod ranking;
 mod reading;
+mod resend;
 mod scan;
 mod settings;
 mod spread;
@@ -44,6 +45,7 @@ use lean::Lean;
 use operation::{Operation, deadline_of, start};
 use overload::Limiter;
 use reading::Reader;
+use resend::Acknowledgements;
 use trace::Log;
 use twinless::Twinless;
 use update::{Updates, Waiter};
@@ -165,6 +167,7 @@ pub(crate) struct Coordinator {
     puts: Limiter,
     twinless: Twinless,
     lean: Lean,
+    acknowledgements: Acknowledgements,
     updates: Updates,
     /// How long gets and puts took to be answered, in microseconds and without distance, until the shard takes it.
     pub(crate) answered_us: Vec<u64>,
@@ -339,6 +342,7 @@ impl Coordinator {
         }
         let (op, event) = match body {
             Body::Stored { op, stands_in_for, durability, outranked_by, .. } => {
+                self.acknowledgements.note(from, op, cx.now.monotonic);
                 (op, Event::Stored { from, stands_in_for, durability, outranked_by })
             }
             Body::NotStored { op, reason } => (op, Event::NotStored { from, reason }),
@@ -434,8 +438,11 @@ impl Coordinator {
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         while let Some(&(wake, number)) = self.wakes.first()
             && wake <= cx.now.monotonic
-            && let Some(&Entry { op, .. }) = self.operations.get(number)
+            && let Some(&Entry { op, ref operation, .. }) = self.operations.get(number)
         {
+            if matches!(operation, Operation::Put(_) | Operation::Converge(_)) {
+                cx.earlier_acknowledgements = self.acknowledgements.before(op);
+            }
             self.happen(cx, view, op, Event::Woken);
             self.end_if_it_spins(cx, view, op);
         }

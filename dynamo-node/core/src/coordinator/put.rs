@@ -18,6 +18,7 @@ use smallvec::SmallVec;
 
 use super::intake::{Named, bounds, check_length, write_of};
 use super::ranking::{FirstRound, SecondRound};
+use super::resend::ResendTimer;
 use super::settings::{Own, Settings};
 use super::spread::{Manner, Spread};
 use super::stopwatch::Stopwatch;
@@ -70,9 +71,8 @@ pub(super) struct Put {
     hint_at: Instant,
     /// When those are asked again that placed the partition otherwise.
     again_at: Option<Instant>,
-    /// When the record is next resent to silent nodes, if it has been sent.
-    resend_at: Option<Instant>,
-    resend_after_ms: u64,
+    /// Runs once the record has been sent.
+    resend: Option<ResendTimer>,
     deadline: Instant,
     reads_at: Timestamp,
     /// For [`Caller::Round`], until it is collected.
@@ -169,9 +169,7 @@ impl Put {
             reroute_at: cx.now.monotonic.plus_ms(reroute_after_ms),
             hint_at: cx.now.monotonic.plus_ms(hint_after_ms),
             again_at: None,
-            resend_at: None,
-            // Fallbacks get their turn first, and a large record must not be sent again while it is on its way.
-            resend_after_ms: 2 * (cx.config.reroute_after_ms + transfer_ms + allowance_ms).max(1),
+            resend: None,
             deadline,
             reads_at: reader.wall,
             outcome: None,
@@ -190,7 +188,7 @@ impl Put {
             return (op, Step::Done);
         };
         (self.spread, self.as_owner, self.is_repeated) = (spread, as_owner, true);
-        (self.record, self.again_at, self.resend_at, self.is_outdated) = (None, None, None, false);
+        (self.record, self.again_at, self.resend, self.is_outdated) = (None, None, None, false);
         self.store(cx, view, op, *write);
         (op, self.conclude(cx, view))
     }
@@ -317,7 +315,9 @@ impl Put {
             self.spread.covered().for_each(|owner| self.log.hinted(cx.now, owner));
         }
         self.record = Some(record);
-        self.resend_at = Some(cx.now.monotonic.plus_ms(self.resend_after_ms));
+        let bytes = effected.encoded.as_ref().map_or(self.value_bytes, |encoded| encoded.bytes().len());
+        let allowance_ms = view.members.allowance_ms(self.spread.list.holders.iter().copied());
+        self.resend = Some(ResendTimer::start(cx, bytes, allowance_ms));
         // Release 0.1 takes no record in this form.
         let encoded = effected.encoded.filter(|_| view.state().protocol > Protocol::FIRST);
         let targets: SmallVec<[Target; 4]> = self.spread.targets().collect();
@@ -410,8 +410,8 @@ impl Put {
                 self.send(cx, op, targets);
             }
         }
-        if self.caller.is_some() && self.resend_at.is_some_and(|at| now >= at && now < self.deadline) {
-            self.resend(cx, op);
+        if self.caller.is_some() && now < self.deadline {
+            self.resend_if_due(cx, op);
         }
         if now >= self.reroute_at {
             self.reroute(cx, view, op);
@@ -421,13 +421,12 @@ impl Put {
         }
     }
 
-    /// A message may be lost with its connection, or ignored by a node that has no cluster metadata yet. Merging a record
-    /// twice changes nothing, so this is safe for an increment too.
-    fn resend(&mut self, cx: &mut Context<'_>, op: OpId) {
-        self.resend_after_ms = self.resend_after_ms.saturating_mul(2);
-        self.resend_at = Some(cx.now.monotonic.plus_ms(self.resend_after_ms));
-        let silent = self.spread.silent().collect();
-        self.send(cx, op, silent);
+    /// Merging a record twice changes nothing, so this is safe for an increment too.
+    fn resend_if_due(&mut self, cx: &mut Context<'_>, op: OpId) {
+        let Some(timer) = self.resend.filter(|timer| cx.now.monotonic >= timer.at) else { return };
+        let missing = self.spread.silent().filter(|target| !timer.is_queued_at(cx, target.node)).collect();
+        self.resend = Some(timer.doubled(cx.now.monotonic));
+        self.send(cx, op, missing);
     }
 
     /// What nobody has confirmed for an owner is kept here. This hint never counts towards W (rule P8).
@@ -528,7 +527,8 @@ impl Put {
     fn next_wake(&self, cx: &Context<'_>, is_covered: bool) -> Instant {
         let now = cx.now.monotonic;
         let hint_at = if is_covered { None } else { Some(self.hint_at) };
-        let (reroute_at, resend_at) = (self.caller.map(|_| self.reroute_at), self.caller.and(self.resend_at));
+        let reroute_at = self.caller.map(|_| self.reroute_at);
+        let resend_at = self.caller.and(self.resend).map(|timer| timer.at);
         let ahead = [reroute_at, resend_at, hint_at, self.again_at, Some(self.deadline)];
         let ahead = ahead.into_iter().flatten().filter(|&wake| wake > now);
         // Everything lies behind only if the last wake left something undone; look again shortly.

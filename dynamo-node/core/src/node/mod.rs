@@ -125,6 +125,7 @@ macro_rules! cx {
             own: &mut $node.own,
             damaged: &mut $node.damaged,
             disk_us: 0,
+            earlier_acknowledgements: Vec::new(),
             timing: $crate::measure::Observed::default(),
         }
     };

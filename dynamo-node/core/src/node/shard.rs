@@ -144,6 +144,7 @@ impl Turn<'_> {
             own,
             damaged: &mut report.damaged,
             disk_us: self.disk_us,
+            earlier_acknowledgements: Vec::new(),
             timing: Observed::default(),
         };
         let view = view!(node);

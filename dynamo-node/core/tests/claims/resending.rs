@@ -1,8 +1,9 @@
 //! Requests whose messages were lost between live nodes, with no fallback to take them instead.
 
 use dynamo_core::ids::OpId;
-use dynamo_core::message::Body;
+use dynamo_core::message::{Body, Envelope};
 use shared::key::Key;
+use shared::level::Durability;
 use shared::map::ConflictPolicy;
 use shared::wire::admin::{Admin, BucketExpects, BucketPatch};
 use shared::wire::client;
@@ -109,4 +110,42 @@ fn a_write_is_resent_with_backoff_and_only_to_silent_replicas_that_it_needs() {
     assert_eq!(copies_sent(2), [1, 1]);
     let [answered, silent] = copies_sent(3);
     assert!(answered == 1 && (2..=5).contains(&silent), "{answered} and {silent}");
+}
+
+/// Copies of them would only lengthen the queue.
+#[test]
+fn writes_that_are_queued_on_a_slow_link_are_not_resent() {
+    let mut fixture = Fixture::of(3);
+    fixture.stop(3);
+    fixture.pass(6_000);
+    let from_replica = fixture.heard.iter().rfind(|sent| sent.from.0 == 2 && sent.to.0 == 1).unwrap().clone();
+    fixture.is_lost = |body| matches!(body, Body::Stored { .. });
+    let calls = [(); 20].map(|()| fixture.begin(10_000, 1, None, put(&fixture)));
+    let writes =
+        |fixture: &Fixture| fixture.heard.iter().filter_map(|sent| write_id(&sent.body)).collect::<Vec<_>>();
+    let queued = writes(&fixture);
+    for &op in &queued {
+        fixture.pass(200);
+        let durability = Durability::Synced;
+        let body = Body::Stored { op, stands_in_for: None, durability, outranked_by: None, disk_us: 0 };
+        fixture.say(Envelope { body, ..from_replica.clone() });
+    }
+    assert!(calls.iter().all(|&call| matches!(fixture.ended(call), Some(Ok(_)))));
+    assert_eq!(writes(&fixture).iter().filter(|op| queued.contains(op)).count(), 20);
+}
+
+#[test]
+fn a_write_that_later_ones_have_overtaken_is_resent() {
+    let mut fixture = Fixture::of(3);
+    fixture.stop(3);
+    fixture.put(1, "cart", "eggs");
+    fixture.split(1, 2);
+    let call = fixture.begin(10_000, 1, None, put(&fixture));
+    fixture.heal();
+    for _ in 0..10 {
+        fixture.pass(100);
+        fixture.put(1, "cart", "tea");
+    }
+    let result = fixture.ended(call);
+    assert!(matches!(result, Some(Ok(Answer::Written(_)))), "{result:?}");
 }

@@ -1,0 +1,57 @@
+//! Decides when a write is resent to a silent node.
+//!
+//! A message may be dropped, or ignored by a node that has no cluster metadata yet. It may also just be queued
+//! on a slow link, where a copy would add to the congestion. Links deliver in order, so a write counts as queued
+//! while the node is still acknowledging earlier ones.
+
+use std::collections::BTreeMap;
+
+use shared::id::NodeId;
+
+use crate::backoff::transfer_ms;
+use crate::context::Context;
+use crate::ids::OpId;
+use crate::time::Instant;
+
+/// The last write that each node has acknowledged to this shard, and when.
+#[derive(Debug, Default)]
+pub(super) struct Acknowledgements(BTreeMap<NodeId, (u64, Instant)>);
+
+impl Acknowledgements {
+    pub(super) fn note(&mut self, from: NodeId, op: OpId, now: Instant) {
+        self.0.insert(from, (op.number(), now));
+    }
+
+    /// Those that were for an operation before this one.
+    pub(super) fn before(&self, op: OpId) -> Vec<(NodeId, Instant)> {
+        let earlier = self.0.iter().filter(|(_, (number, _))| *number < op.number());
+        earlier.map(|(&node, &(_, at))| (node, at)).collect()
+    }
+}
+
+/// The exponential backoff of one write.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct ResendTimer {
+    pub(super) at: Instant,
+    wait_ms: u64,
+}
+
+impl ResendTimer {
+    /// A record of this size is sent now. Fallbacks get their turn before the timer expires.
+    pub(super) fn start(cx: &Context<'_>, bytes: usize, allowance_ms: u64) -> Self {
+        let wait_ms = 2 * (cx.config.reroute_after_ms + transfer_ms(bytes as u64) + allowance_ms).max(1);
+        Self { at: cx.now.monotonic.plus_ms(wait_ms), wait_ms }
+    }
+
+    /// Whether the node has acknowledged an earlier write in the second half of this wait.
+    pub(super) fn is_queued_at(self, cx: &Context<'_>, node: NodeId) -> bool {
+        let is_recent = |at| cx.now.monotonic.since_ms(at) <= self.wait_ms / 2;
+        cx.earlier_acknowledgements.iter().any(|&(from, at)| from == node && is_recent(at))
+    }
+
+    /// The next wait, which is twice as long.
+    pub(super) fn doubled(self, now: Instant) -> Self {
+        let wait_ms = self.wait_ms.saturating_mul(2);
+        Self { at: now.plus_ms(wait_ms), wait_ms }
+    }
+}
