@@ -21,15 +21,16 @@ const CAUGHT_BY: &[(Mutant, u64)] = &[
     (Mutant::IgnoresAccepted, 55),
     (Mutant::ReapsOverLeftovers, 182),
     (Mutant::RestoresUnnoticed, 51),
-    (Mutant::AbsenceAlwaysCounts, 87),
+    (Mutant::AbsenceAlwaysCounts, 114),
     (Mutant::MinterOutlivesForgetting, 7),
     (Mutant::RetrySaidToBeSentOnce, 80),
-    (Mutant::IgnoresBallots, 27),
-    (Mutant::HidesHigherStamp, 15),
+    (Mutant::IgnoresBallots, 29),
+    (Mutant::HidesHigherStamp, 19),
     (Mutant::RestampsDuplicates, 42),
     (Mutant::ScanOmitsTombstones, 20),
     (Mutant::PartitionActor, 43),
     (Mutant::SingleClockExpiry, 39),
+    (Mutant::UnknownSaidToBeRefused, 43),
 ];
 
 /// So many seeds run without the flaw, beside the one that caught it.
