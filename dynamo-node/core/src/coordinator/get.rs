@@ -17,6 +17,7 @@ use smallvec::SmallVec;
 
 use self::digests::Digests;
 use super::reading::{Reader, got_of};
+use super::resend::ResendTimer;
 use super::settings::{Own, Settings};
 use super::stopwatch::Stopwatch;
 use super::trace::{Log, Said};
@@ -81,9 +82,7 @@ pub(super) struct Get {
     again_at: Option<Instant>,
     /// When the others are asked though this node's own store has not answered; `None`: they were asked.
     hedge_at: Option<Instant>,
-    /// When those that are silent are asked again, and after how long the time after that, in milliseconds.
-    remind_at: Instant,
-    remind_after_ms: u64,
+    resend: ResendTimer,
     deadline: Instant,
     linger_until: Instant,
     reader: Reader,
@@ -142,8 +141,7 @@ impl Get {
             misplaced: BTreeSet::default(),
             again_at: None,
             hedge_at: None,
-            remind_at: deadline,
-            remind_after_ms: 0,
+            resend: ResendTimer::new(deadline, 0),
             deadline,
             linger_until: deadline,
             reader,
@@ -184,8 +182,8 @@ impl Get {
         self.others = asked;
         self.spares.clear();
         self.others.retain(|target| target.node != me);
-        self.remind_after_ms = cx.config.forward_after_ms + self.allowance_ms(view);
-        self.remind_at = cx.now.monotonic.plus_ms(self.remind_after_ms);
+        self.resend =
+            ResendTimer::new(cx.now.monotonic, cx.config.forward_after_ms + self.allowance_ms(view));
         self.hedge_at = Some(cx.now.monotonic.plus_ms(cx.config.hedge_after_ms));
         if let Some(own) = own {
             self.log.asked(cx.now, me, own.stands_in_for);
@@ -251,11 +249,9 @@ impl Get {
         }
     }
 
-    /// Who is silent is asked again, and then after twice as long: the question, or its answer, may have gone with a link that was
-    /// lost.
-    fn remind(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
-        self.remind_after_ms = self.remind_after_ms.saturating_mul(2);
-        self.remind_at = cx.now.monotonic.plus_ms(self.remind_after_ms);
+    /// Asks the replicas that have not responded again.
+    fn resend(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
+        self.resend = self.resend.doubled(cx.now.monotonic);
         self.digests.give_up_on_source();
         let awaited: Vec<NodeId> =
             self.others.iter().map(|target| target.node).filter(|node| self.tally.awaits(*node)).collect();
@@ -273,8 +269,8 @@ impl Get {
             let misplaced = std::mem::take(&mut self.misplaced);
             self.read_at(cx, view, op, |node| misplaced.contains(&node));
         }
-        if self.caller.is_some() && now >= self.remind_at {
-            self.remind(cx, view, op);
+        if self.caller.is_some() && now >= self.resend.at {
+            self.resend(cx, view, op);
         }
     }
 
@@ -285,7 +281,7 @@ impl Get {
 
     /// When there is something to do though nobody answers.
     fn next_wake(&self) -> Instant {
-        let soonest = self.remind_at.min(self.deadline);
+        let soonest = self.resend.at.min(self.deadline);
         let spares_at = (!self.spares.is_empty()).then_some(self.spares_at);
         [self.again_at, self.hedge_at, spares_at, self.digests.fetch_at()]
             .into_iter()

@@ -317,7 +317,7 @@ impl Put {
         self.record = Some(record);
         let bytes = effected.encoded.as_ref().map_or(self.value_bytes, |encoded| encoded.bytes().len());
         let allowance_ms = view.members.allowance_ms(self.spread.list.holders.iter().copied());
-        self.resend = Some(ResendTimer::start(cx, bytes, allowance_ms));
+        self.resend = Some(ResendTimer::for_write(cx, bytes, allowance_ms));
         // Release 0.1 takes no record in this form.
         let encoded = effected.encoded.filter(|_| view.state().protocol > Protocol::FIRST);
         let targets: SmallVec<[Target; 4]> = self.spread.targets().collect();

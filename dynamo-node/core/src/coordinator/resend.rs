@@ -1,4 +1,4 @@
-//! Decides when a write is resent to a silent node.
+//! Decides when a read or write is resent to a node that has not responded.
 //!
 //! A message may be dropped, or ignored by a node that has no cluster metadata yet. It may also just be queued
 //! on a slow link, where a copy would add to the congestion. Links deliver in order, so a write counts as queued
@@ -22,14 +22,14 @@ impl Acknowledgements {
         self.0.insert(from, (op.number(), now));
     }
 
-    /// Those that were for an operation before this one.
+    /// The nodes whose last acknowledgement was for an operation before this one, with its time.
     pub(super) fn before(&self, op: OpId) -> Vec<(NodeId, Instant)> {
         let earlier = self.0.iter().filter(|(_, (number, _))| *number < op.number());
         earlier.map(|(&node, &(_, at))| (node, at)).collect()
     }
 }
 
-/// The exponential backoff of one write.
+/// The exponential backoff of one request.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ResendTimer {
     pub(super) at: Instant,
@@ -37,10 +37,14 @@ pub(super) struct ResendTimer {
 }
 
 impl ResendTimer {
-    /// A record of this size is sent now. Fallbacks get their turn before the timer expires.
-    pub(super) fn start(cx: &Context<'_>, bytes: usize, allowance_ms: u64) -> Self {
+    pub(super) fn new(since: Instant, wait_ms: u64) -> Self {
+        Self { at: since.plus_ms(wait_ms), wait_ms }
+    }
+
+    /// For a record of this size that is sent now. Fallbacks are tried before it expires.
+    pub(super) fn for_write(cx: &Context<'_>, bytes: usize, allowance_ms: u64) -> Self {
         let wait_ms = 2 * (cx.config.reroute_after_ms + transfer_ms(bytes as u64) + allowance_ms).max(1);
-        Self { at: cx.now.monotonic.plus_ms(wait_ms), wait_ms }
+        Self::new(cx.now.monotonic, wait_ms)
     }
 
     /// Whether the node has acknowledged an earlier write in the second half of this wait.
@@ -51,7 +55,6 @@ impl ResendTimer {
 
     /// The next wait, which is twice as long.
     pub(super) fn doubled(self, now: Instant) -> Self {
-        let wait_ms = self.wait_ms.saturating_mul(2);
-        Self { at: now.plus_ms(wait_ms), wait_ms }
+        Self::new(now, self.wait_ms.saturating_mul(2))
     }
 }
