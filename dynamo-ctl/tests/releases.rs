@@ -46,13 +46,13 @@ impl Releases {
 
     /// Sends a command to the Redis port of node-3.
     fn redis(&self, cluster: &Cluster, command: &str) -> String {
-        let address = gateway(cluster, "redis");
+        let address = cluster.gateway(3, "redis");
         self.lab.shell(&format!("redis-cli -u redis://{address} {command}")).text().trim().to_owned()
     }
 
     /// Sends JSON to a path of bucket `shop` at node-3.
     fn post(&self, cluster: &Cluster, path: &str, body: &str) -> String {
-        let url = format!("http://{}/v1/buckets/shop/{path}", gateway(cluster, "http"));
+        let url = format!("http://{}/v1/buckets/shop/{path}", cluster.gateway(3, "http"));
         self.lab.shell(&format!("curl -sS -d '{body}' {url}")).text().to_owned()
     }
 
@@ -199,17 +199,6 @@ impl Releases {
         self.ctl(&format!("put added again --if-absent --bucket {bucket}"), CONDITION_FALSE);
         assert_eq!(ctl("get replaced"), "plain");
     }
-}
-
-/// An address of node-3, in quotes.
-fn gateway(cluster: &Cluster, protocol: &str) -> String {
-    let (config, setting) = (cluster.node(3).join("node.toml"), format!("{protocol}_listen = "));
-    fs::read_to_string(config)
-        .unwrap()
-        .lines()
-        .find_map(|line| line.strip_prefix(&setting))
-        .unwrap()
-        .to_owned()
 }
 
 /// The sorted `key=value` pairs of an export.

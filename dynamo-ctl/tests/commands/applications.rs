@@ -16,15 +16,13 @@ pub(crate) fn script(lab: &Lab, cluster: &Cluster, name: &str) {
 
 /// The three programs of the manual page, as they stand there.
 fn carts(lab: &Lab, cluster: &Cluster) {
-    let config = fs::read_to_string(cluster.node(1).join("node.toml")).unwrap();
-    let address =
-        config.lines().find_map(|line| line.strip_prefix("http_listen = ")).unwrap().trim_matches('"');
+    let address = cluster.gateway(1, "http");
     for (language, file, program) in
         [("sh", "cart.sh", "bash -e"), ("python", "cart.py", "python3"), ("js", "cart.mjs", "node")]
     {
         let source =
             APPLICATIONS.split_once(&format!("```{language}\n")).unwrap().1.split_once("```").unwrap().0;
-        fs::write(lab.path().join(file), source.replace("127.0.0.1:7700", address)).unwrap();
+        fs::write(lab.path().join(file), source.replace("127.0.0.1:7700", &address)).unwrap();
         lab.shell(&format!("{program} {file}")).expect_code(0);
     }
     assert_eq!(lab.ctl(&["get", "cart:9"]).text(), r#"["bread","eggs","jam","milk","tea"]"#);

@@ -24,12 +24,6 @@ impl Drop for Process {
     }
 }
 
-fn address(cluster: &Cluster, node: usize, protocol: &str) -> String {
-    let config = fs::read_to_string(cluster.node(node).join("node.toml")).unwrap();
-    let value = config.lines().find_map(|line| line.strip_prefix(&format!("{protocol}_listen = ")));
-    value.unwrap().trim_matches('"').to_owned()
-}
-
 /// Restarts a node with `top` added to its configuration, and with another `[gateway]`.
 fn reconfigure(cluster: &mut Cluster, node: usize, top: &str, host: &str, gateway: &str) {
     let file = cluster.node(node).join("node.toml");
@@ -69,13 +63,13 @@ fn ask(connection: &mut BufReader<TcpStream>, request: &str) -> String {
 fn await_readiness(cluster: &Cluster, node: usize, status: &str, reason: &str) {
     let mut response = String::new();
     let is_reported = await_until(PATIENCE, || {
-        let mut connection = connect(&address(cluster, node, "http"));
+        let mut connection = connect(&cluster.gateway(node, "http"));
         response = ask(&mut connection, "GET /health/ready HTTP/1.0\r\n");
         connection.read_to_string(&mut response).unwrap();
         response.split(' ').nth(1) == Some(status) && response.contains(reason)
     });
     assert!(is_reported, "{response}");
-    let pong = ask(&mut connect(&address(cluster, node, "redis")), "PING");
+    let pong = ask(&mut connect(&cluster.gateway(node, "redis")), "PING");
     assert!(pong.starts_with(if status == "200" { "+PONG" } else { "-LOADING" }), "{pong}");
 }
 
@@ -95,7 +89,7 @@ fn every_node_restarts_behind_the_haproxy_of_the_manual_without_an_exception() {
         return;
     }
     let mut cluster = lab.dev(&["--nodes", "4", "--partitions", "16"]);
-    assert_eq!(ask(&mut connect(&address(&cluster, 1, "redis")), "SET first 1"), "+OK");
+    assert_eq!(ask(&mut connect(&cluster.gateway(1, "redis")), "SET first 1"), "+OK");
     let token = lab.ctl(&["token", "issue", "shop"]).expect_code(0);
     let (network, ca) = (own_network(), lab.path().join("gateway.pem"));
     let host = format!("{network}.10");
@@ -150,7 +144,7 @@ fn drain_and_readiness_follow_the_quorum() {
     expect_refusal(&lab, "node-2", "reads would fail in 16 of 16 partitions of bucket all");
     lab.bash("dynamo-ctl bucket set all --r 2").expect_code(0);
 
-    let mut client = connect(&address(&cluster, 3, "redis"));
+    let mut client = connect(&cluster.gateway(3, "redis"));
     assert_eq!(ask(&mut client, "SET k v"), "+OK");
     lab.bash("dynamo-ctl node drain node-3 --timeout 50s").expect_code(0);
     await_readiness(&cluster, 3, "503", "draining");
@@ -222,7 +216,7 @@ fn clients_over_the_connection_limit_get_an_error() {
         ("redis", "PING", "+PONG", "-ERR max number of clients reached"),
         ("http", get, "HTTP/1.1 200 OK", "HTTP/1.1 503 Service Unavailable"),
     ] {
-        let address = address(&cluster, 1, protocol);
+        let address = cluster.gateway(1, protocol);
         let mut first = connect(&address);
         assert_eq!(ask(&mut first, request), served);
         for _ in 0..100 {

@@ -82,6 +82,13 @@ impl Cluster {
         self.directory.join(format!("node-{n}"))
     }
 
+    /// The address of a node's `http` or `redis` port.
+    pub fn gateway(&self, n: usize, protocol: &str) -> String {
+        let config = fs::read_to_string(self.node(n).join("node.toml")).expect("a node has a configuration");
+        let value = config.lines().find_map(|line| line.strip_prefix(&format!("{protocol}_listen = ")));
+        value.expect("the node serves this protocol").trim_matches('"').to_owned()
+    }
+
     /// The process of `dynamo-node dev` itself.
     pub fn dev_pid(&self) -> i32 {
         i32::try_from(self.dev.id()).expect("process ids are small")

@@ -19,10 +19,7 @@ pub(crate) const PROVOKES: &[Check] = &[
 
 /// Sends a request to a gateway port of node-1, and waits for the reply to begin.
 fn send(fixture: &Fixture, protocol: &str, request: &str) -> TcpStream {
-    let config = fs::read_to_string(fixture.cluster.node(1).join("node.toml")).unwrap();
-    let address =
-        config.lines().find_map(|line| line.strip_prefix(&format!("{protocol}_listen = "))).unwrap();
-    let mut stream = TcpStream::connect(address.trim_matches('"')).unwrap();
+    let mut stream = TcpStream::connect(fixture.cluster.gateway(1, protocol)).unwrap();
     stream.set_read_timeout(Some(PATIENCE)).unwrap();
     // The node may reject it before reading all of it.
     _ = stream.write_all(request.as_bytes());
