@@ -27,7 +27,7 @@ fn put(fixture: &Fixture) -> Verb {
 }
 
 #[test]
-fn a_read_that_was_lost_with_a_connection_is_resent() {
+fn a_dropped_read_is_resent() {
     let mut fixture = Fixture::of(3);
     fixture.put(1, "cart", "milk");
     fixture.stop(3);
@@ -44,7 +44,7 @@ fn a_read_that_was_lost_with_a_connection_is_resent() {
 }
 
 #[test]
-fn a_write_that_was_lost_with_a_connection_is_resent() {
+fn a_dropped_write_is_resent() {
     let mut fixture = Fixture::of(3);
     fixture.stop(3);
     fixture.split(1, 2);

@@ -12,7 +12,7 @@ use crate::fixture::Fixture;
 use crate::ring::{fill, join, name, status};
 
 #[test]
-fn a_minority_decides_nothing_unless_it_is_overridden() {
+fn a_minority_commits_nothing_without_an_override() {
     let mut fixture = Fixture::of(5);
     fill(&mut fixture, 20);
     fixture.arrive(6);
@@ -35,11 +35,11 @@ fn a_minority_decides_nothing_unless_it_is_overridden() {
     assert_eq!(fixture.wait(1, operation), OperationState::Done);
     fixture.start(3);
     fixture.pass(3_000);
-    assert_eq!(status(&mut fixture, 1, 3), Some(Status::Left), "the other side is not taken back in");
+    assert_eq!(status(&mut fixture, 1, 3), Some(Status::Left), "a removed node cannot rejoin");
 }
 
 #[test]
-fn of_two_administrators_who_commit_in_one_moment_one_is_told() {
+fn one_of_two_concurrent_commits_gets_a_conflict() {
     let mut fixture = Fixture::of(5);
     fixture.arrive(6);
     fixture.admin(1, Admin::Stage { changes: vec![join(6)] }).unwrap();
@@ -52,14 +52,14 @@ fn of_two_administrators_who_commit_in_one_moment_one_is_told() {
 }
 
 #[test]
-fn a_proposer_that_dies_leaves_nothing_stuck() {
+fn a_crashed_proposer_does_not_block_later_proposals() {
     let mut fixture = Fixture::of(5);
     fixture.arrive(6);
     for other in [2, 3] {
         fixture.split(1, other);
     }
     fixture.split(4, 5);
-    // The first member reaches two of five: what it wishes for is accepted by a minority, and it dies.
+    // Node 1 is cut off from two members, proposes a change, and crashes.
     fixture.pass(6_000);
     let cut = fixture.admin(1, Admin::Stage { changes: vec![join(6)] });
     assert!(matches!(cut, Ok(Done::Staged { .. }) | Err(Failure::NoMajority { .. })), "{cut:?}");
@@ -72,15 +72,15 @@ fn a_proposer_that_dies_leaves_nothing_stuck() {
     assert!(versions.iter().all(|version| *version == versions[0]), "{versions:?}");
 }
 
-/// Versions that two nodes have in force, and whether they are the same line of the same versions.
+/// The metadata version of each node.
 fn versions(fixture: &Fixture, nodes: &[u64]) -> Vec<u64> {
     nodes.iter().map(|&node| fixture.declared(node).unwrap().state.version).collect()
 }
 
-/// Of three voters, 1 and 3 decided a version while 2 was away; then 3 lost its store, and heard the version before from 2. With 3's
-/// vote, given anew, 2 could have decided another one after it.
+/// Nodes 1 and 3 decide a version without node 2. Node 3 is then wiped and learns the previous version from node 2.
+/// If its vote counted, those two could decide a different version with the same number.
 #[test]
-fn a_voter_that_lost_its_votes_decides_nothing_over_again() {
+fn a_wiped_voter_cannot_decide_a_version_twice() {
     let mut fixture = Fixture::of(3);
     fixture.split(1, 2);
     fixture.split(2, 3);
@@ -92,7 +92,7 @@ fn a_voter_that_lost_its_votes_decides_nothing_over_again() {
     fixture.heal();
     fixture.start(3);
     fixture.pass(4_000);
-    assert_eq!(versions(&fixture, &[2, 3]), [1, 1], "3 has the version before");
+    assert_eq!(versions(&fixture, &[2, 3]), [1, 1], "node 3 has the previous version");
     let second = fixture.admin(2, Admin::Limit { bytes_per_second: Some(1), partitions_at_once: None });
     let Err(Failure::NoMajority { silent, .. }) = &second else { panic!("{second:?}") };
     assert!(silent.contains("node-1") && silent.contains("node-3 (lost its voting state"), "{silent}");
@@ -109,9 +109,9 @@ fn a_voter_that_lost_its_votes_decides_nothing_over_again() {
     assert!(matches!(third, Ok(Done::Set { .. })), "and its vote counts: {third:?}");
 }
 
-/// With everybody there, nothing is stuck: neither where one of two voters lost its votes, nor two of three, nor a second time.
+/// Even if a majority of the voters was wiped, and even a second time.
 #[test]
-fn voters_that_lost_their_votes_are_named_once_all_are_there() {
+fn wiped_voters_are_readmitted_once_all_members_respond() {
     for (nodes, lost) in [(2, vec![2]), (3, vec![2, 3]), (5, vec![1, 2, 3, 4])] {
         let quorum = if nodes == 2 { Quorum::new(2, 1, 2).unwrap() } else { Quorum::DEFAULT };
         let mut fixture = Fixture::with(nodes, quorum);
@@ -133,12 +133,10 @@ fn voters_that_lost_their_votes_are_named_once_all_are_there() {
     }
 }
 
-/// The incident (seed 2567 of the simulator): two of three members decided a version that the third did not hear of. Then the power
-/// went everywhere. One of the two came back with a copy of its disk from before, and the third, restarted as well, had forgotten
-/// that it had ever met a later start of it; so nobody told it, it gave its vote anew, and together they decided another version
-/// with the same number. Who has met whose start is kept on the disk now.
+/// Node 1 is restored from a copy that predates its last vote, and every node restarts. Node 2 must remember on disk
+/// that it has seen a later incarnation of node 1, or the two could decide the same version number again.
 #[test]
-fn a_vote_out_of_a_copy_does_not_count_though_everybody_was_restarted() {
+fn a_vote_from_a_restored_disk_does_not_count_after_all_nodes_restart() {
     let mut fixture = Fixture::of(3);
     fixture.pass(2_000);
     let old = fixture.backup(1);
@@ -168,9 +166,9 @@ fn a_vote_out_of_a_copy_does_not_count_though_everybody_was_restarted() {
     assert_eq!((&one, &one), (&two, &three));
 }
 
-/// A joiner cannot tell that it is new and not wiped; it is named while it takes its share in, so that its vote counts at once.
+/// A new node looks like a wiped one, so it is admitted as a voter during its join.
 #[test]
-fn a_joiner_s_vote_counts_as_soon_as_it_has_one() {
+fn a_joiner_s_vote_counts_as_soon_as_it_is_a_voter() {
     let mut fixture = Fixture::of(3);
     fixture.arrive(4);
     let operation = fixture.change(1, &[join(4)]);

@@ -27,20 +27,20 @@ pub(super) struct InFlight {
     pub(super) candidate: Candidate,
     pub(super) response: Pin<Box<dyn Future<Output = Ended> + Send + Sync>>,
     pub(super) since: Instant,
-    /// How long it may take before the next is asked as well.
+    /// When to fail over to the next node.
     pub(super) timeouts: AttemptTimeouts,
-    /// On what the request has left this machine, once it has.
+    /// Set once the request has been sent.
     sent: Arc<OnceLock<Sent>>,
-    /// How many packets had come when that was last seen to change, and when that was.
+    /// The count of received packets, and when it last changed.
     heard: Option<(u64, Instant)>,
 }
 
-/// A request that has left this machine.
+/// A request that has been sent.
 #[derive(Debug)]
 pub(super) struct Sent {
     connection: Connection,
     at: Instant,
-    /// How many packets had come from the node by then.
+    /// The count of packets received from the node by then.
     heard: u64,
 }
 
