@@ -73,7 +73,7 @@ impl Protocol {
     pub const FIRST: Self = Self(1);
 
     /// The newest that this program speaks.
-    pub const NEWEST: Self = Self(3);
+    pub const NEWEST: Self = Self(4);
 
     /// All that this program speaks, the newest first.
     pub fn all() -> impl Iterator<Item = Self> {

@@ -29,7 +29,7 @@ use shared::wire::rpc::{Request, Response};
 use shared::wire::telemetry::Sample;
 
 /// The newest released protocol. `UPDATE=1` never rewrites its files, or older ones.
-const RELEASED: u16 = 2;
+const RELEASED: u16 = 3;
 
 /// What is done with every type that crosses a link or lies in a store.
 trait Visit {
