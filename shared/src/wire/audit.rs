@@ -10,6 +10,28 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::id::Name;
+use crate::key::Key;
+
+/// A deletion of many keys that a tool reports. Nodes see only its single deletes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct MassDeletion {
+    /// The bucket.
+    pub bucket: Name,
+    /// The prefix that selected the keys. `None`: they come from a list.
+    pub prefix: Option<Key>,
+    /// How many keys were selected.
+    pub keys: u64,
+}
+
+impl MassDeletion {
+    /// Describes a deletion.
+    pub fn new(bucket: Name, prefix: Option<Key>, keys: u64) -> Self {
+        Self { bucket, prefix, keys }
+    }
+}
+
 /// One line of a node's audit, as it was written.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditLine {

@@ -10,7 +10,9 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::NotAMessage;
+use super::access::{Grant, SecretHash};
 use super::admin::{Admin, BucketExpects, BucketPatch};
+use super::audit::MassDeletion;
 use super::background::{BackgroundSettings, BackgroundStatus};
 use super::clients::ClientsReport;
 use super::conditional::ConditionalReport;
@@ -104,6 +106,8 @@ pub enum Query {
     Replication,
     /// [`Look::Plan`](super::look::Look::Plan) with a replication factor that is not staged.
     Plan(PlanQuery),
+    /// Adds a deletion that is about to start to the audit log. Client certificates may send it.
+    DeletionStarting(#[serde(with = "MessageSince::<4>")] MassDeletion),
 }
 
 /// The result of a [`Query`].
@@ -130,7 +134,7 @@ pub enum Report {
     Node(Box<NodeReport>),
     /// To [`Query::Configuration`].
     Configuration(ConfigurationReport),
-    /// To [`Query::BackupCompleted`].
+    /// To [`Query::BackupCompleted`] and [`Query::DeletionStarting`].
     Recorded,
     /// To [`Query::Clients`].
     Clients(ClientsReport),
@@ -169,7 +173,7 @@ pub enum Command {
         /// The options to change.
         options: BucketOptionsPatch,
     },
-    /// Replaces a token's options.
+    /// Replaces a token's options, except [`TokenOptions::denies_flush`].
     SetToken {
         /// The token.
         name: Name,
@@ -186,6 +190,10 @@ pub enum Command {
         /// The new N.
         replicas: u8,
     },
+    /// Makes the node stop reporting its [`UnrecoveredLoss`](super::node::UnrecoveredLoss).
+    AcknowledgeLoss(#[serde(with = "MessageSince::<4>")] ()),
+    /// [`Admin::IssueToken`] and the token's options, atomically.
+    IssueToken(#[serde(with = "MessageSince::<4>")] (SecretHash, Grant, TokenOptions)),
 }
 
 /// The cluster-wide settings added since [`ClusterSettings`] was released. Part of the cluster metadata.

@@ -5,7 +5,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::look::CompactionStatus;
+use super::protocol::InfoSince;
 use crate::id::NodeId;
+use crate::token::PartitionId;
 
 /// A node's resources and links. It is at most a second old.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,6 +41,33 @@ pub struct NodeReport {
     pub pending_restart: Vec<String>,
     /// Why the last reload failed, if it did.
     pub reload_error: Option<String>,
+    /// Missing files, corruption and data loss.
+    #[serde(with = "InfoSince::<4>")]
+    pub integrity: StoreIntegrity,
+}
+
+/// What is wrong with a node's stored data. The default means nothing.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct StoreIntegrity {
+    /// A file or directory of the open store that was removed or replaced. The node is read-only until it restarts.
+    pub missing_path: Option<String>,
+    /// Corrupt or missing blocks and files that were found during or since startup.
+    pub corruptions: u64,
+    /// A description of the latest.
+    pub last_corruption: Option<String>,
+    /// Loss that no operator has acknowledged yet. It survives restarts.
+    pub loss: Option<UnrecoveredLoss>,
+}
+
+/// Data that a node lost while no intact replica was left to rebuild it from.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct UnrecoveredLoss {
+    /// When it was first detected; `None` if the record of it is corrupt.
+    pub at_ms: Option<u64>,
+    /// The partitions that are known to be affected, in order.
+    pub partitions: Vec<PartitionId>,
 }
 
 /// The link to one peer, as this node sees it.

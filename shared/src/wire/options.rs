@@ -5,6 +5,7 @@ use std::num::NonZeroU32;
 
 use serde::{Deserialize, Serialize};
 
+use super::protocol::DemandSince;
 use super::usage::Usage;
 use crate::error::Failure;
 use crate::id::Name;
@@ -18,7 +19,7 @@ const QUOTA_EXCEEDED: &str = "quota exceeded";
 pub struct BucketOptions {
     /// Its soft quota.
     pub quota: Quota,
-    /// Whether every operation goes through consensus. Fixed at creation.
+    /// Whether every operation goes through consensus. It cannot be turned off.
     pub linearizable: bool,
 }
 
@@ -68,7 +69,7 @@ pub struct BucketOptionsPatch {
     pub quota_bytes: Option<Option<u64>>,
     /// [`Quota::keys`].
     pub quota_keys: Option<Option<u64>>,
-    /// [`BucketOptions::linearizable`]. Refused if an existing bucket differs.
+    /// [`BucketOptions::linearizable`]. An existing bucket has to be last-writer-wins.
     pub linearizable: Option<bool>,
 }
 
@@ -89,4 +90,7 @@ impl BucketOptionsPatch {
 pub struct TokenOptions {
     /// The rate limit at each node. `None` is unlimited.
     pub requests_per_second: Option<NonZeroU32>,
+    /// Whether FLUSHDB and FLUSHALL are refused. Fixed when the token is issued.
+    #[serde(with = "DemandSince::<4>")]
+    pub denies_flush: bool,
 }

@@ -32,7 +32,7 @@ pub struct SlowRequest {
     pub node: String,
     /// Who sent it.
     pub client: ClientId,
-    /// `get`, `put`, `delete`, `update` or `scan`.
+    /// `get`, `put`, `delete`, `update`, `scan` or `script`.
     pub operation: String,
     /// Its bucket.
     pub bucket: Option<Name>,

@@ -15,6 +15,7 @@ use crate::id::BucketId;
 use crate::key::{Key, Value};
 use crate::level::Durability;
 use crate::wire::client::{Got, Sibling};
+use crate::wire::protocol::InfoSince;
 use crate::wire::types::{Collection, DataType};
 pub use operation::{Expiry, Operation, SetCondition, TtlCondition};
 pub use output::{OperationError, Output};
@@ -25,6 +26,7 @@ pub const OPERATIONS_MAX: usize = 128;
 /// Runs operations on one key atomically, if all preconditions hold. Never resend one whose outcome is unknown.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "the options are independent")]
 pub struct Update {
     /// The bucket.
     pub bucket: BucketId,
@@ -40,6 +42,17 @@ pub struct Update {
     pub is_all_or_nothing: bool,
     /// Allows it to run without a majority, with these quorums. See [`Self::may_converge`].
     pub convergent: Option<Convergent>,
+    /// Lets [plain writes](Operation::is_plain_write) be part of a convergent update. They are then atomic only while one
+    /// node coordinates the key.
+    #[serde(with = "InfoSince::<4>")]
+    pub allows_resets: bool,
+    /// If an operation meets a limit of this store, none of them writes. See [`OperationError::is_limit`].
+    #[serde(with = "InfoSince::<4>")]
+    pub aborts_at_limit: bool,
+    /// A random number. An update that only [returns the contents](Self::returns_contents) then holds back the key's other
+    /// writers briefly, until the next update with this number. That prevents starvation, but replaces no precondition.
+    #[serde(with = "InfoSince::<4>")]
+    pub reservation: Option<u64>,
 }
 
 /// The quorums of a convergent update. Those that are not set are the bucket's.
@@ -67,6 +80,9 @@ impl Update {
             returns_contents: false,
             is_all_or_nothing: false,
             convergent: None,
+            allows_resets: false,
+            aborts_at_limit: false,
+            reservation: None,
         }
     }
 
@@ -88,7 +104,9 @@ impl Update {
         self.convergent.is_some()
             && self.preconditions.is_empty()
             && self.may_write()
-            && self.operations.iter().all(Operation::is_convergent)
+            && self.operations.iter().all(|operation| {
+                operation.is_convergent() || (self.allows_resets && operation.is_plain_write())
+            })
     }
 
     /// Whether any operation can change the key.

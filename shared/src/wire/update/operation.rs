@@ -117,6 +117,15 @@ impl Operation {
         !self.may_write() || self.is_addition() || self.is_removal() || matches!(self, Self::Expire(..))
     }
 
+    /// Whether it is an unconditional SET, a DEL or a GETEX, which stay available without a majority.
+    pub fn is_plain_write(&self) -> bool {
+        match self {
+            Self::Set { condition: SetCondition::Always, returns_old: false, .. } | Self::Delete => true,
+            Self::GetAndExpire(_) => *self != Self::TAKE,
+            _ => false,
+        }
+    }
+
     /// Whether it is a convergent write that is correct whatever its coordinator has read.
     pub fn is_addition(&self) -> bool {
         matches!(self, Self::Increment(_) | Self::AddMembers(_) | Self::SetFields(_))

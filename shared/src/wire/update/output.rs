@@ -105,6 +105,17 @@ pub enum OperationError {
 }
 
 impl OperationError {
+    /// Whether the operation is valid, but its result is more than the bucket can hold.
+    pub fn is_limit(self) -> bool {
+        matches!(
+            self,
+            Self::TooLong { .. }
+                | Self::TooManyEntries { .. }
+                | Self::CollectionTooLarge { .. }
+                | Self::BucketKeepsSiblings
+        )
+    }
+
     /// A stable name for scripts and for `explain`.
     pub fn code(self) -> &'static str {
         match self {
