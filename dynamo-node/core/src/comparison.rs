@@ -87,6 +87,8 @@ pub(crate) struct Equal {
     pub(crate) epoch: u64,
     /// Whether the peer listed records that are lacking here and did not send them.
     pub(crate) has_gaps: bool,
+    /// Whether the peer was not being rebuilt itself.
+    pub(crate) is_peer_intact: bool,
     /// The metadata version that the peer was known to have stored when the comparison began.
     pub(crate) peer_version: u64,
 }

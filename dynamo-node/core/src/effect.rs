@@ -62,6 +62,9 @@ pub enum Notice {
     },
     /// Every partition held here has been compared; "not found" counts.
     Compared,
+    /// This node lost data in these partitions, and had no intact replica to rebuild them from. Published before the
+    /// node state stops recording the loss.
+    Unrecovered(Vec<shared::token::PartitionId>),
     /// All hints for a node were delivered.
     HandoffDone {
         /// For whom.

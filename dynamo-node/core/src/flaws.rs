@@ -63,4 +63,28 @@ pub struct Flaws {
     pub keeps_emptied_ttl: bool,
     /// An expired key is reset at the time of the next update instead of its deadline (rule P18).
     pub resets_at_now: bool,
+    /// A put does not wait in its key's queue.
+    pub puts_skip_queue: bool,
+    /// A new coordinator does not wait for the previous one.
+    pub skips_handover: bool,
+    /// Updates run between the two rounds of an outranked put.
+    pub frees_outranked_turn: bool,
+    /// A put counts its coordinator's copy after that was found corrupt.
+    pub counts_lost_copy: bool,
+    /// A drained owner fails a put for which the other owners have no space.
+    pub drained_never_coordinates: bool,
+    /// A listing with an R of 1 takes a corrupt row for a live key (rule P16).
+    pub lists_corrupt_rows: bool,
+    /// A comparison counts although its records are about to be quarantined (rule P9).
+    pub compares_before_quarantine: bool,
+    /// Only the first metadata version that an empty node hears can show that it was wiped (rule P7).
+    pub trusts_first_version: bool,
+    /// A joiner that abstains in one partition records that its store lacks data.
+    pub abstention_is_data_loss: bool,
+    /// Digests that answer digests are not rate limited.
+    pub answers_every_digest: bool,
+    /// A progress report of an earlier admission names a joiner's store (rule P12).
+    pub trusts_late_reports: bool,
+    /// An owner verifies any number of a peer's old copies at once.
+    pub verifies_all_at_once: bool,
 }

@@ -5,6 +5,7 @@
 
 mod scan;
 mod stream;
+mod turn;
 mod vote;
 
 use std::net::SocketAddr;
@@ -32,6 +33,7 @@ use crate::version::{Actor, Stamp};
 
 pub use scan::*;
 pub use stream::{StreamReply, StreamRequest};
+pub use turn::Turn;
 pub use vote::{KeyVote, Question, VoteReply, VoteRequest};
 
 /// A message with its ends. The link's certificate has to name `from`.
@@ -195,6 +197,8 @@ pub enum Body {
     AskVote(#[serde(with = "MessageSince::<3>")] Box<VoteRequest>),
     /// The answer to [`Body::AskVote`].
     Voted(#[serde(with = "MessageSince::<3>")] Box<VoteReply>),
+    /// Part of a change of coordinator.
+    Turn(#[serde(with = "MessageSince::<4>")] Turn),
 }
 
 /// How far a member's cluster metadata is.

@@ -131,6 +131,14 @@ impl PendingTable {
         self.value_bytes = self.others.values().map(|entry| entry.value_bytes).sum();
     }
 
+    /// Since when the store has had the oldest work that a single-key request waits for.
+    pub(crate) fn oldest_request(&self) -> Option<Instant> {
+        self.of_requests
+            .iter()
+            .find(|(_, entry)| !matches!(entry.pending, Pending::Scan(_)))
+            .map(|(_, entry)| entry.since)
+    }
+
     /// Whether the store is so far behind with this shard that one more write would only take memory.
     pub(crate) fn is_backlogged(&self, config: &Config) -> bool {
         self.value_bytes >= BACKLOG_BYTES_MAX / config.shards.get()

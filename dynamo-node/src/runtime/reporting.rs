@@ -129,6 +129,9 @@ impl Runtime {
             self.adopt();
         }
         match *notice {
+            Notice::Unrecovered(ref partitions) => {
+                self.store.record_loss(partitions, self.clocks.now().wall.0);
+            }
             Notice::Adopted { .. } | Notice::Left | Notice::Dismissed => self.update_readiness(),
             Notice::Liveness { node, liveness } => {
                 let has_changed = self.server.lifecycle.set_peer_down(node, liveness == Liveness::Down);
@@ -161,6 +164,10 @@ impl Runtime {
                 tracing::info!(peer = %self.name_of(*node), ?liveness, dropped = self.peers.dropped(), "peer liveness changed");
             }
             Notice::Compared => tracing::info!("all local partitions have caught up"),
+            Notice::Unrecovered(partitions) => tracing::error!(
+                partitions = partitions.len(),
+                "data may be permanently lost: no intact replica was left to rebuild from; run `dynamo-ctl doctor`"
+            ),
             Notice::HandoffDone { node } => {
                 tracing::info!(peer = %self.name_of(*node), "hinted handoff complete");
             }

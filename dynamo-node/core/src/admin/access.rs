@@ -66,6 +66,12 @@ pub(super) fn set_options(
     Ok(Done::Set { version: next.version })
 }
 
+/// The options that `Command::SetToken` leads to. A tool of release 0.3 does not know `denies_flush`, and must not clear it.
+pub(super) fn changed_options(state: &ClusterState, name: &Name, mut options: TokenOptions) -> TokenOptions {
+    options.denies_flush = state.token_options.get(name).is_some_and(|current| current.denies_flush);
+    options
+}
+
 /// Whether a token has this name.
 pub(super) fn exists(state: &ClusterState, name: &Name) -> bool {
     state.access_tokens.values().any(|token| token.grant.name == *name)

@@ -61,9 +61,7 @@ pub(super) fn set_options(
 ) -> Result<(), Failure> {
     let after = patch.apply(next.options_of(id));
     if !is_new && after.linearizable != next.is_linearizable(id) {
-        let reason = "whether a bucket is linearizable is fixed at its creation; nothing was changed: create \
-                      a new bucket and import the data";
-        return Err(Failure::Refused { reason: reason.to_owned() });
+        check_conversion(next, id)?;
     }
     if after == BucketOptions::default() {
         next.bucket_options.remove(&id);
@@ -71,6 +69,26 @@ pub(super) fn set_options(
         next.bucket_options.insert(id, after);
     }
     Ok(())
+}
+
+/// Refuses to change whether a bucket is linearizable, unless it is last-writer-wins and becomes so.
+pub(super) fn check_conversion(state: &ClusterState, id: BucketId) -> Result<(), Failure> {
+    let (what, remedy) = if state.is_linearizable(id) {
+        ("a linearizable bucket stays linearizable", "create a new bucket and import the data")
+    } else if !state.is_convergent(id) {
+        (
+            "a bucket that keeps siblings cannot become linearizable",
+            "make it last-writer-wins and resolve its conflicts first",
+        )
+    } else if !state.has_write_order() {
+        (
+            "an existing bucket cannot become linearizable until the cluster's upgrade is finished",
+            "upgrade every node, then run `dynamo-ctl upgrade finish`",
+        )
+    } else {
+        return Ok(());
+    };
+    Err(Failure::Refused { reason: format!("{what}; nothing was changed: {remedy}") })
 }
 
 /// Deletes a bucket in the version to come: its id is retired.

@@ -29,10 +29,20 @@ pub(super) fn draft(
             let done = buckets::set(cx.entropy, &mut next, name, *expects, patch)?;
             if let Done::BucketSet { id, is_new, .. } = done {
                 buckets::set_options(&mut next, id, is_new, *options)?;
+                if !is_new && next.is_linearizable(id) && !view.state().is_linearizable(id) {
+                    buckets::check_conversion(view.state(), id)?;
+                    check_all_up(view)?;
+                }
             }
             done
         }
-        Command::SetToken { name, options } => access::set_options(&mut next, name, *options)?,
+        Command::SetToken { name, options } => {
+            access::set_options(&mut next, name, access::changed_options(view.state(), name, *options))?
+        }
+        Command::IssueToken((hash, grant, options)) => {
+            access::issue(&mut next, author, cx.now.wall, &(*hash, grant.clone()))?;
+            access::set_options(&mut next, &grant.name, *options)?
+        }
         Command::StageReplicas { changes, replicas } => {
             let numbers = stage(cx, view, &mut next, author, changes, Some(*replicas))?;
             Done::Staged { version: next.version, numbers }
@@ -40,6 +50,16 @@ pub(super) fn draft(
         _ => return Err(Failure::Malformed { reason: "unsupported command".to_owned() }),
     };
     Ok(Drafted { next, done })
+}
+
+/// A member that misses the conversion of a bucket would go on accepting plain writes.
+fn check_all_up(view: View<'_>) -> Result<(), Failure> {
+    let away = view.state().members.iter().find(|(node, _)| !view.members.is_up(**node));
+    away.map_or(Ok(()), |(_, member)| {
+        let name = &member.name;
+        let reason = format!("a bucket cannot become linearizable while {name} is unreachable; nothing was changed: retry when all nodes are up");
+        Err(Failure::Refused { reason })
+    })
 }
 
 /// Whether the metadata shows the effect of a command that was drafted as `done`.
@@ -52,8 +72,10 @@ pub(super) fn is_applied(state: &ClusterState, author: &Author, command: &Comman
         }
         (Command::SetToken { name, options }, _) => {
             access::exists(state, name)
-                && state.token_options.get(name).copied().unwrap_or_default() == *options
+                && state.token_options.get(name).copied().unwrap_or_default()
+                    == access::changed_options(state, name, *options)
         }
+        (Command::IssueToken((hash, ..)), _) => state.access_tokens.contains_key(hash),
         (Command::StageReplicas { changes, replicas }, Done::Staged { numbers, .. }) => {
             are_staged(state, author, numbers, changes)
                 && state.replication.staged.as_ref().is_some_and(|staged| {

@@ -40,7 +40,7 @@ impl Rebalance {
     }
 
     /// A node has said how far it is.
-    pub(crate) fn hear(&mut self, view: View<'_>, from: NodeId, mut progress: Progress) {
+    pub(crate) fn hear(&mut self, cx: &Context<'_>, view: View<'_>, from: NodeId, mut progress: Progress) {
         let version = view.version_of(from);
         // A late report may be of an earlier admission. To name its memory would take the node's vote away.
         if version < view.state().version && view.state().memories.contains_key(&from) {
@@ -48,7 +48,7 @@ impl Rebalance {
                 .reports
                 .get(&from)
                 .is_some_and(|(known, last)| *known <= version && last.memory.is_some());
-            progress.memory = progress.memory.filter(|_| is_newest);
+            progress.memory = progress.memory.filter(|_| is_newest || cx.config.flaws.trusts_late_reports);
         }
         let report = (version, progress);
         if self.reports.get(&from) != Some(&report) {

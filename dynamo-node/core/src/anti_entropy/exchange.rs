@@ -47,6 +47,7 @@ enum ExchangeState {
 
 /// One comparison.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Exchange {
     pub(super) peer: NodeId,
     pub(super) purpose: Purpose,
@@ -79,6 +80,8 @@ pub(super) struct Exchange {
     gaps: BTreeSet<PartitionId>,
     /// Whether the peer lacks data itself: having everything that it has then proves nothing.
     peer_lacks_data: bool,
+    /// False once the peer has reported missing data, even if a rebuild accepts that.
+    is_peer_intact: bool,
     peer_version: u64,
     course: Course,
     /// The memory of the pages that were completed since it was last asked.
@@ -137,6 +140,7 @@ impl Exchange {
             void: BTreeSet::new(),
             gaps: BTreeSet::new(),
             peer_lacks_data: false,
+            is_peer_intact: true,
             peer_version: view.version_of(peer),
             course: Course::default(),
             completed_bytes: 0,
@@ -222,6 +226,7 @@ impl Exchange {
             purpose: self.purpose,
             epoch,
             has_gaps,
+            is_peer_intact: self.is_peer_intact,
             peer_version: self.peer_version,
         })
     }
@@ -274,6 +279,7 @@ impl Exchange {
                 // Streaming reads more at the source than listing and fetching do, but takes half the round trips.
                 let saves_round_trips = view.members.is_far(self.peer) && !lacks_data && !self.is_partial();
                 self.streams = streams && (is_bulk || saves_round_trips);
+                self.is_peer_intact &= !lacks_data;
                 self.peer_lacks_data = lacks_data && !self.is_rebuilding(view);
                 if self.peer_lacks_data && !self.purpose.is_repair() {
                     // Absence there is no evidence (rule P7). Asked again after a while, when the peer may have been refilled.

@@ -1,7 +1,8 @@
 //! Forwards a request to a node that should coordinate it, and relays the response.
 //!
 //! The request keeps its id, so a retry on the next owner cannot write twice (rule P3). A request is
-//! forwarded one hop at most. Any owner may coordinate a plain get or put, so it goes to the nearest.
+//! forwarded one hop at most. Any owner may coordinate a plain get or put, so it goes to the nearest,
+//! unless the put takes turns with updates (rule P19).
 
 use std::collections::BTreeSet;
 
@@ -11,6 +12,7 @@ use shared::wire::client;
 use shared::wire::rpc::{Request, Response, Verb};
 use shared::wire::trace::Traced;
 
+use super::order::POLL_MS;
 use super::settings::{Own, Settings};
 use super::update::row_of;
 use super::{Event, Step};
@@ -35,6 +37,8 @@ pub(super) struct Forward {
     /// Whether somebody may have written it.
     maybe_done: bool,
     last_failure: Option<Failure>,
+    /// When it began, if it is a put for its key's queue.
+    queued_since: Option<Instant>,
     next_at: Instant,
     deadline: Instant,
 }
@@ -89,9 +93,26 @@ impl Forward {
             current: None,
             maybe_done: false,
             last_failure: None,
+            queued_since: None,
             next_at: cx.now.monotonic,
             deadline,
         }
+    }
+
+    /// A put that may have to wait for its turn. It stays with a responsive coordinator for longer than other requests.
+    pub(super) fn to_queue(
+        cx: &Context<'_>,
+        caller: Caller,
+        request: &Request,
+        owners: Vec<NodeId>,
+        deadline: Instant,
+    ) -> Self {
+        Self { queued_since: Some(cx.now.monotonic), ..Self::new(cx, caller, request, owners, deadline) }
+    }
+
+    /// When such a put began, if it is not answered yet.
+    pub(super) fn queued_since(&self) -> Option<Instant> {
+        self.caller.and(self.queued_since)
     }
 
     /// Who waits for it, and what they can be told: a put may have been written.
@@ -112,9 +133,20 @@ impl Forward {
             }
             Event::Unreachable { node } if self.current == Some(node) => self.ask_next(cx, view, op),
             Event::Woken if now >= self.deadline => self.give_up(cx, view),
+            Event::Woken if self.may_be_queued(cx, view) => {
+                self.next_at = now.plus_ms(POLL_MS);
+                Step::Wait(self.next_at.min(self.deadline))
+            }
             Event::Woken => self.ask_next(cx, view, op),
             _ => Step::Wait(self.next_at.min(self.deadline)),
         }
+    }
+
+    /// A key's turn is kept for up to `suspect_after_ms`, and a stalled coordinator gives way after the same time.
+    fn may_be_queued(&self, cx: &Context<'_>, view: View<'_>) -> bool {
+        let wait_ms = cx.config.suspect_after_ms + cx.config.forward_after_ms;
+        self.queued_since.is_some_and(|since| cx.now.monotonic.since_ms(since) < wait_ms)
+            && self.current.is_some_and(|node| view.members.is_responsive(cx, node))
     }
 
     fn answered(
@@ -133,7 +165,8 @@ impl Forward {
         if is_current && response.result.is_err() {
             self.current = None;
         }
-        if matches!(response.result, Err(Failure::Full { .. })) && self.is_last_resort(view) {
+        let is_full = matches!(response.result, Err(Failure::Full { .. }));
+        if is_full && self.is_last_resort(view) && !cx.config.flaws.drained_never_coordinates {
             self.ahead.push(cx.me.node);
         }
         match response.result {
@@ -234,7 +267,7 @@ impl Forward {
 }
 
 /// The write that a request is, traced or not.
-fn put_of(verb: &Verb) -> Option<&client::Put> {
+pub(super) fn put_of(verb: &Verb) -> Option<&client::Put> {
     match verb {
         Verb::Put(put) | Verb::Trace(Traced::Put(put)) => Some(put),
         _ => None,

@@ -2,12 +2,14 @@
 //! This module owns them and routes responses and timers to them.
 
 mod confirm;
+mod dispatch;
 mod forward;
 mod get;
 mod inspect;
 mod intake;
 mod lean;
 mod operation;
+mod order;
 mod overload;
 mod put;
 mod ranking;
@@ -27,7 +29,7 @@ use std::collections::BTreeSet;
 use shared::error::Failure;
 use shared::id::NodeId;
 use shared::level::Durability;
-use shared::wire::rpc::{Request, Response, Verb};
+use shared::wire::rpc::Response;
 
 use crate::context::{Caller, Context};
 use crate::effect::Notice;
@@ -40,9 +42,10 @@ use crate::time::Instant;
 use crate::version::Stamp;
 use crate::view::View;
 
-use forward::Forward;
+pub(crate) use dispatch::Intake;
 use lean::Lean;
-use operation::{Operation, deadline_of, start};
+use operation::Operation;
+use order::Order;
 use overload::Limiter;
 use reading::Reader;
 use resend::Acknowledgements;
@@ -147,13 +150,22 @@ struct Entry {
     wake: Instant,
     /// Whether it counts towards the limit of its kind.
     is_limited: bool,
+    /// Whether it is an unanswered put that has its key's turn.
+    has_turn: bool,
     rounds: timing::Rounds,
 }
 
 impl Entry {
     /// One that has not said yet when it is to be woken.
     fn new(op: OpId, operation: Operation) -> Self {
-        Self { op, operation, wake: Instant::default(), is_limited: false, rounds: timing::Rounds::default() }
+        Self {
+            op,
+            operation,
+            wake: Instant::default(),
+            is_limited: false,
+            has_turn: false,
+            rounds: timing::Rounds::default(),
+        }
     }
 }
 
@@ -169,102 +181,12 @@ pub(crate) struct Coordinator {
     lean: Lean,
     acknowledgements: Acknowledgements,
     updates: Updates,
+    order: Order,
     /// How long gets and puts took to be answered, in microseconds and without distance, until the shard takes it.
     pub(crate) answered_us: Vec<u64>,
 }
 
 impl Coordinator {
-    /// Begins a request of a client, here or forwarded by another node.
-    pub(crate) fn begin(&mut self, cx: &mut Context<'_>, view: View<'_>, caller: Caller, request: Request) {
-        if self.is_queue_too_long(cx, &request.verb) && update::row_of(view, caller, &request.verb).is_none()
-        {
-            return refuse(cx, view, caller);
-        }
-        self.take_on(cx, view, caller, request, true);
-    }
-
-    /// The same however long it has to wait, as far as there is room for it. It takes none of the places that the limit leaves to others.
-    pub(crate) fn begin_unlimited(
-        &mut self,
-        cx: &mut Context<'_>,
-        view: View<'_>,
-        caller: Caller,
-        request: Request,
-    ) {
-        self.take_on(cx, view, caller, request, false);
-    }
-
-    fn take_on(
-        &mut self,
-        cx: &mut Context<'_>,
-        view: View<'_>,
-        caller: Caller,
-        mut request: Request,
-        is_limited: bool,
-    ) {
-        let version = view.state().version;
-        request.sent_once.drain(..).for_each(|earlier| self.twinless.was_sent_once(earlier));
-        if let Some(row) = update::row_of(view, caller, &request.verb) {
-            return self.propose(cx, view, caller, (row, request), false);
-        }
-        if !self.has_room(cx, &request.verb) {
-            return refuse(cx, view, caller);
-        }
-        if let Verb::Map { known_version } = request.verb
-            && !request.options.confirms_metadata
-        {
-            return cx.answer(caller, version, Ok(confirm::map_after(view, known_version)));
-        }
-        let op = cx.ids.operation();
-        let traced = if let Verb::Trace(traced) = &request.verb { Some(traced.clone()) } else { None };
-        let id = request.id;
-        match (start(cx, view, op, caller, request, &self.twinless), traced) {
-            (Ok((mut operation, step)), _) => {
-                match (&mut operation, caller) {
-                    (Operation::Put(_), Caller::Client(_)) => self.twinless.coordinates(id),
-                    (Operation::Get(get), _) if self.lean.begins(cx.now.monotonic, cx.config) => {
-                        get.leave_spares(view, &self.lean);
-                    }
-                    _ => {}
-                }
-                if let Some((kind, _)) = operation.unanswered().filter(|_| is_limited) {
-                    self.limiter(kind).began();
-                }
-                self.keep(cx, view, Entry { is_limited, ..Entry::new(op, operation) }, step);
-            }
-            (Err(failure), None) => cx.answer(caller, version, Err(failure)),
-            (Err(failure), Some(traced)) => trace::refuse(cx, view, caller, &traced, failure),
-        }
-    }
-
-    /// Has another owner coordinate a put, if one may answer.
-    pub(crate) fn relay(&mut self, cx: &mut Context<'_>, view: View<'_>, caller: Caller, request: Request) {
-        if let Some(row) = update::row_of(view, caller, &request.verb) {
-            return self.propose(cx, view, caller, (row, request), true);
-        }
-        let is_admitted = self.has_room(cx, &request.verb) && !self.is_queue_too_long(cx, &request.verb);
-        let forward = Forward::to_other_owners(cx, view, caller, &request, deadline_of(cx, &request));
-        let Some(mut forward) = forward.filter(|_| is_admitted) else {
-            return self.begin(cx, view, caller, request);
-        };
-        let op = cx.ids.operation();
-        let step = forward.start(cx, view, op);
-        self.keep(cx, view, Entry::new(op, Operation::Forward(Box::new(forward))), step);
-    }
-
-    fn is_queue_too_long(&self, cx: &Context<'_>, verb: &Verb) -> bool {
-        match verb {
-            Verb::Get(_) => !self.gets.admits(cx.farthest_ms, cx.config),
-            Verb::Put(_) => !self.puts.admits(cx.farthest_ms, cx.config),
-            _ => false,
-        }
-    }
-
-    fn has_room(&self, cx: &Context<'_>, verb: &Verb) -> bool {
-        let is_behind = matches!(verb, Verb::Put(_)) && cx.pending.is_backlogged(cx.config);
-        !is_behind && self.operations.len() < cx.config.shard_operations_max()
-    }
-
     fn limiter(&mut self, kind: Kind) -> &mut Limiter {
         match kind {
             Kind::Get => &mut self.gets,
@@ -291,10 +213,13 @@ impl Coordinator {
 
     /// Takes an operation out, answered or not.
     fn remove(&mut self, cx: &Context<'_>, op: OpId) -> Option<Operation> {
-        let Entry { operation, wake, is_limited, .. } = self.operations.remove(op.number())?;
+        let Entry { operation, wake, is_limited, has_turn, .. } = self.operations.remove(op.number())?;
         self.wakes.remove(&(wake, op.number()));
         self.release(cx, operation.unanswered(), is_limited, 0);
         self.updates.forget(&operation);
+        if has_turn && let Operation::Put(put) = &operation {
+            self.order.put_aborted(put.row().clone());
+        }
         Some(operation)
     }
 
@@ -326,6 +251,7 @@ impl Coordinator {
         }
         for op in self.names(|_| true) {
             if let Some(Entry { operation: Operation::Put(put), .. }) = self.operations.get_mut(op.number())
+                && !cx.config.flaws.counts_lost_copy
                 && put.lose_copy(row, cx.now.monotonic)
             {
                 self.happen(cx, view, op, Event::Woken);
@@ -335,6 +261,9 @@ impl Coordinator {
 
     /// Another node has said something to one of our operations. What is not addressed to a live one is late, and dropped.
     pub(crate) fn hear(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, body: Body) {
+        if let Body::Turn(turn) = body {
+            return self.hear_turn(cx, view, from, turn);
+        }
         cx.timing.reported = Some(timing::reported(from, &body));
         // Any response saves an update its probe, which over a far link is a whole round trip.
         if matches!(body, Body::Stored { .. } | Body::Holding { .. }) && view.members.is_far(from) {
@@ -402,6 +331,7 @@ impl Coordinator {
     pub(crate) fn abandon(&mut self, cx: &mut Context<'_>) {
         let failure = Failure::Left { node: cx.name() };
         let mut ended = std::mem::take(self);
+        ended.order.abandon(cx, &failure);
         for op in ended.names(|_| true) {
             if let Some(operation) = ended.remove(cx, op) {
                 operation.end(cx, 0, &failure);
@@ -422,7 +352,12 @@ impl Coordinator {
 
     /// How many operations are under way.
     pub(crate) fn under_way(&self) -> usize {
-        self.operations.len()
+        self.operations.len() + self.order.waiting
+    }
+
+    /// Whether any write has or awaits its key's turn.
+    pub(crate) fn has_turns(&self) -> bool {
+        !self.order.is_empty() || !self.updates.turns.is_empty()
     }
 
     /// How many puts are under way: each may still leave a hint.
@@ -431,11 +366,12 @@ impl Coordinator {
             Operation::Converge(round) => round.is_writing(),
             operation => matches!(operation, Operation::Put(_)),
         };
-        self.operations.iter().filter(|(_, entry)| is_put(entry)).count()
+        self.operations.iter().filter(|(_, entry)| is_put(entry)).count() + self.order.waiting
     }
 
     /// Wakes what wanted to be woken by now.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        self.poll_order(cx, view);
         while let Some(&(wake, number)) = self.wakes.first()
             && wake <= cx.now.monotonic
             && let Some(&Entry { op, ref operation, .. }) = self.operations.get(number)
@@ -463,7 +399,7 @@ impl Coordinator {
 
     /// When the next operation wants to be woken.
     pub(crate) fn deadline(&self) -> Option<Instant> {
-        self.wakes.first().map(|&(wake, _)| wake)
+        self.wakes.first().map(|&(wake, _)| wake).into_iter().chain(self.order.poll_at).min()
     }
 
     fn happen(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, event: Event) {
@@ -493,6 +429,12 @@ impl Coordinator {
             self.lean.is_quick(node, cx.now.monotonic);
         }
         let is_answered = entry.operation.unanswered().is_none() || step == Step::Done;
+        let ended_turn = match &entry.operation {
+            Operation::Put(put) if is_answered && std::mem::take(&mut entry.has_turn) => {
+                Some((put.row().clone(), put.ending()))
+            }
+            _ => None,
+        };
         match step {
             Step::Wait(next) if keeps_wake && renamed == op && next >= wake => {}
             Step::Wait(next) if renamed == op => {
@@ -510,6 +452,9 @@ impl Coordinator {
         }
         if is_answered {
             self.release(cx, unanswered, is_limited, distance_ms);
+        }
+        if let Some((row, ending)) = ended_turn {
+            self.put_ended(cx, view, row, ending);
         }
     }
 

@@ -40,6 +40,7 @@ impl Operation {
         match self {
             Self::Get(get) => Some((Kind::Get, get.unanswered_since()?)),
             Self::Put(put) => Some((Kind::Put, put.unanswered_since()?)),
+            Self::Forward(forward) => Some((Kind::Put, forward.queued_since()?)),
             Self::Converge(round) => Some((Kind::Put, round.unanswered_since()?)),
             _ => None,
         }
@@ -111,9 +112,10 @@ pub(super) fn start(
     caller: Caller,
     request: Request,
     twinless: &Twinless,
+    has_turn: bool,
 ) -> Result<(Operation, Step), Failure> {
     let deadline = deadline_of(cx, &request);
-    if let Some(forward) = Forward::instead(cx, view, caller, &request, deadline)? {
+    if !has_turn && let Some(forward) = Forward::instead(cx, view, caller, &request, deadline)? {
         let mut forward = Box::new(forward);
         let step = forward.start(cx, view, op);
         return Ok((Operation::Forward(forward), step));

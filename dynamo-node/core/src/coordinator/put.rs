@@ -13,7 +13,7 @@ use shared::level::Durability;
 use shared::token::PartitionId;
 use shared::wire::Protocol;
 use shared::wire::client::{self, Written};
-use shared::wire::rpc::Answer;
+use shared::wire::rpc::{Answer, Stamping};
 use smallvec::SmallVec;
 
 use super::intake::{Named, bounds, check_length, write_of};
@@ -39,6 +39,14 @@ use crate::tally::Verdict;
 use crate::time::{Instant, Timestamp};
 use crate::version::{Actor, Dot, context};
 use crate::view::View;
+
+/// What a put's sender was told.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Ending {
+    Written { is_second_round: bool },
+    Outranked,
+    Failed,
+}
 
 /// One put under way.
 #[derive(Debug)]
@@ -77,6 +85,8 @@ pub(super) struct Put {
     reads_at: Timestamp,
     /// For [`Caller::Round`], until it is collected.
     outcome: Option<Result<(), Failure>>,
+    stamping: Stamping,
+    ending: Ending,
 }
 
 fn spread_over(
@@ -124,7 +134,7 @@ impl Put {
             write.twinless = twinless.among(&write.past.requests);
         }
         let mut put = Self::new(cx, view, charge, named.id, (row, list, settings), value_bytes)?;
-        put.first_round = FirstRound::of(cx, named, &write);
+        (put.first_round, put.stamping) = (FirstRound::of(cx, named, &write), named.stamping);
         put.store(cx, view, op, write);
         cx.counters.puts += 1;
         let step = Step::Wait(put.reroute_at.min(put.deadline));
@@ -173,6 +183,8 @@ impl Put {
             deadline,
             reads_at: reader.wall,
             outcome: None,
+            stamping: Stamping::Coordinator,
+            ending: Ending::Failed,
         }))
     }
 
@@ -207,6 +219,17 @@ impl Put {
     /// What it writes.
     pub(super) fn row(&self) -> &Row {
         &self.row
+    }
+
+    /// Its request, and how that was answered.
+    pub(super) fn ending(&self) -> (RequestId, Ending) {
+        (self.request, self.ending)
+    }
+
+    /// Whether a quorum of owners could miss it: it has counted a fallback, and is still on its way to a live owner.
+    pub(super) fn lacks_owners(&self, cx: &Context<'_>, view: View<'_>) -> bool {
+        self.spread.fallbacks() > 0
+            && self.spread.uncovered().any(|owner| view.members.is_responsive(cx, owner))
     }
 
     /// This node's copy of a row is lost. If this put counts on it, its time is up; returns whether that is so.
@@ -497,6 +520,7 @@ impl Put {
             match self.end_first_round(cx) {
                 None => self.answer(cx, view),
                 Some(SecondRound::BySender(rival)) => {
+                    self.ending = Ending::Outranked;
                     self.tell(cx, view, Ok(Answer::Outranked(rival.into())));
                 }
                 Some(SecondRound::Here(write)) => {
@@ -551,6 +575,7 @@ impl Put {
             fallbacks: u8::try_from(self.spread.fallbacks()).unwrap_or(u8::MAX),
             durability: self.settings.durability,
         };
+        self.ending = Ending::Written { is_second_round: matches!(self.stamping, Stamping::Above(_)) };
         self.tell(cx, view, Ok(Answer::Written(written)));
     }
 }

@@ -60,6 +60,8 @@ pub(crate) struct CaughtUp {
     lost: BTreeSet<PartitionId>,
     /// Partitions in which data was lacking, and that are whole again, until somebody takes note.
     refilled: Vec<PartitionId>,
+    /// Partitions that were compared with an intact owner since their last loss.
+    restored: BTreeSet<PartitionId>,
     /// Partitions owned here, with the owners they were compared with since the start; taken out when they count.
     waiting: BTreeMap<PartitionId, Comparisons>,
     /// Those of them that may count by now. A large ring is not looked through after each comparison.
@@ -88,6 +90,7 @@ impl CaughtUp {
         // The others may say only now that the store is a copy, when part of it is set aside already.
         self.lost.retain(|partition| self.answered.binary_search(partition).is_ok());
         self.changed = self.waiting.keys().copied().collect();
+        self.restored.clear();
         self.hintless.clear();
         self.coming.clear();
         self.asked = None;
@@ -132,6 +135,7 @@ impl CaughtUp {
             self.waiting.insert(partition, Comparisons::new());
             self.changed.insert(partition);
             self.lost.insert(partition);
+            self.restored.remove(&partition);
         }
         is_answered
     }
@@ -274,6 +278,16 @@ impl CaughtUp {
             }
             self.changed.insert(partition);
         }
+    }
+
+    /// Notes a comparison with an owner that has lost nothing.
+    pub(crate) fn restored(&mut self, partition: PartitionId) {
+        self.restored.insert(partition);
+    }
+
+    /// Those of the rebuilt partitions that had no intact source.
+    pub(crate) fn unrecovered(&self, rebuilt: &[PartitionId]) -> Vec<PartitionId> {
+        rebuilt.iter().copied().filter(|partition| !self.restored.contains(partition)).collect()
     }
 
     /// The partitions in which data was lacking, and that are whole again since the last call.

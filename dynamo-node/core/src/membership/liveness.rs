@@ -102,6 +102,21 @@ impl LivenessTable {
         self.peers.get(&node).is_some_and(|peer| peer.liveness != Liveness::Down)
     }
 
+    /// Whether a node is connected, even if it flaps, and has left no probe unanswered for this long.
+    pub(crate) fn responds_within(&self, node: NodeId, now: Instant, limit_ms: u64) -> bool {
+        self.peers.get(&node).is_some_and(|peer| {
+            (peer.liveness == Liveness::Up || peer.steady_since.is_some())
+                && peer.asked.is_none_or(|asked| now.since_ms(asked) < limit_ms)
+        })
+    }
+
+    /// Whether a node was never heard, but has hardly had the time to connect.
+    pub(crate) fn is_expected(&self, cx: &Context<'_>, node: NodeId) -> bool {
+        self.peers.get(&node).is_some_and(|peer| {
+            peer.boot == Boot::default() && cx.now.monotonic.since_ms(peer.heard) < cx.config.suspect_after_ms
+        })
+    }
+
     /// The nodes that answer.
     pub(crate) fn up(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.peers.iter().filter(|(_, peer)| peer.liveness == Liveness::Up).map(|(&node, _)| node)

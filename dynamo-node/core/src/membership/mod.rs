@@ -60,6 +60,12 @@ impl Members {
         node == self.me || self.liveness.is_up(node)
     }
 
+    /// Whether writes should wait for a node as their coordinator. That ends well before it is suspected.
+    pub(crate) fn is_responsive(&self, cx: &Context<'_>, node: NodeId) -> bool {
+        let limit_ms = cx.config.reroute_after_ms + self.allowance_ms([node]);
+        node == self.me || self.liveness.responds_within(node, cx.now.monotonic, limit_ms)
+    }
+
     /// Whether a node is to be spared, because it is about to be stopped. It answers all the same, and counts where it does.
     pub(crate) fn is_draining(&self, node: NodeId) -> bool {
         if node == self.me { self.draining_since.is_some() } else { self.liveness.is_draining(node) }

@@ -159,7 +159,7 @@ impl Gossip {
             }
         }
         let asks_back = answer_digest(cx, from, theirs, known);
-        if asks_back && is_time(&mut self.asked_back, from, cx.now.monotonic) {
+        if asks_back && (is_time(&mut self.asked_back, from, now) || cx.config.flaws.answers_every_digest) {
             send_digest(cx, from, known, members, true);
         }
     }

@@ -4,6 +4,7 @@ use shared::token::PartitionId;
 
 use super::{Caller, Effects, Members, Node, Notice, Now, Reaper, cx, view};
 use crate::comparison::Equal;
+use crate::coordinator::Intake;
 use crate::input::shard_of_request;
 use crate::membership::caught_up::Coverage;
 use crate::pending::AfterSync;
@@ -32,7 +33,7 @@ impl Node {
             self.in_shard(shard_of_request(&refill, self.config.shards), now, effects, |mut turn| {
                 turn.run(|coordinator, cx, view| {
                     if let Some(view) = view {
-                        coordinator.begin(cx, view, Caller::Nobody, refill);
+                        coordinator.begin(cx, view, Caller::Nobody, refill, Intake::Limited);
                     }
                 });
             });
@@ -55,7 +56,9 @@ impl Node {
     /// Partitions were found equal, or made so: what that is worth is for others to say.
     pub(super) fn compared(&mut self, now: Now, mut equal: Vec<Equal>, effects: &mut Effects) {
         // The records that were found equal are about to be removed.
-        equal.retain(|equal| !self.reaper.is_quarantining(equal.partition));
+        if !self.config.flaws.compares_before_quarantine {
+            equal.retain(|equal| !self.reaper.is_quarantining(equal.partition));
+        }
         self.members.caught_up.received(now.monotonic, self.anti_entropy.take_received());
         if self.transfers.is_active() {
             for equal in &equal {
@@ -78,6 +81,9 @@ impl Node {
             let again_at = now.monotonic.plus_ms(self.config.retry_after_ms);
             let coverage = if has_gaps { Coverage::Gaps { again_at } } else { Coverage::Whole };
             self.members.caught_up.compared_with(partition, peer, coverage);
+            if equal.is_peer_intact && !has_gaps {
+                self.members.caught_up.restored(partition);
+            }
             self.members.caught_up.voting.repaired(equal);
             if self.config.flaws.votes_after_one_peer {
                 self.members.caught_up.voting.resume(partition);
@@ -123,6 +129,10 @@ impl Node {
         let is_last = caught_up.settle(&declared.state, liveness.up());
         caught_up.settle_votes(&declared.state, self.me.node);
         let refilled = caught_up.take_refilled();
+        let unrecovered = caught_up.unrecovered(&refilled);
+        if !unrecovered.is_empty() {
+            cx!(self, now, effects).publish(Notice::Unrecovered(unrecovered));
+        }
         if let Some(view) = view!(self).filter(|_| !refilled.is_empty()) {
             let mut cx = cx!(self, now, effects);
             refilled.into_iter().for_each(|partition| Reaper::refilled(&mut cx, view, partition));

@@ -49,6 +49,7 @@ impl Node {
                     (&self.members.caught_up, |partition| self.transfers.is_whole(partition));
                 caught_up.lacks_data()
                     || (kept.lacks_data && caught_up.voting.lacks_votes())
+                    || (self.config.flaws.abstention_is_data_loss && caught_up.voting.lacks_votes())
                     || caught_up.is_wiped_under(&newer.state, self.me.node, kept.memory, is_filled)
             }
             Some(kept) => kept.lacks_data,
@@ -68,6 +69,9 @@ impl Node {
         if is_first {
             let lacks_data = self.durable_state.submitted().is_some_and(|kept| kept.lacks_data);
             match origin {
+                Origin::Decided if self.config.flaws.trusts_first_version => {
+                    self.members.caught_up.begin(state, me, lacks_data);
+                }
                 Origin::Decided => {
                     self.members.caught_up.begin_empty(state, me, lacks_data);
                     self.members.unheard.begin(state);
@@ -108,6 +112,7 @@ impl Node {
         if let Some(before) = &before {
             let transfers = &self.transfers;
             let memory = self.durable_state.submitted().and_then(|kept| kept.memory);
+            let memory = memory.filter(|_| !self.config.flaws.trusts_first_version);
             self.members
                 .caught_up
                 .moved([&before.state, state], me, memory, |partition| transfers.is_whole(partition));

@@ -236,7 +236,7 @@ impl Node {
                 let progress = Progress { memory, ..progress };
                 cx.send(from, Body::Transfer(Transfer::Progress(progress)));
             }
-            Transfer::Progress(progress) => self.rebalance.hear(view, from, progress),
+            Transfer::Progress(progress) => self.rebalance.hear(&cx, view, from, progress),
             Transfer::Verify { op, partition } => {
                 self.transfers.verify_for(&cx, view, from, op, partition);
                 self.move_partitions(now, effects);

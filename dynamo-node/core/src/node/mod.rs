@@ -268,6 +268,11 @@ impl Node {
         self.members.caught_up.lacks_data()
     }
 
+    /// Whether any write has or awaits its key's turn here. Other nodes' clients may be waiting for it.
+    pub fn has_turns(&self) -> bool {
+        self.shards.iter().any(|shard| shard.coordinator.has_turns())
+    }
+
     /// Adopts reloaded settings. The caller changes only those that are safe to change at run time.
     pub fn reconfigure(&mut self, mut config: Config) {
         self.admission.set_node_min_percent(config.background_percent_min);

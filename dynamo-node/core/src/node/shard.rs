@@ -13,6 +13,7 @@ use shared::wire::rpc::Request;
 
 use super::{Caller, Context, Coordinator, Effects, Failure, Node, Now, view};
 use crate::context::{Background, HandedOver};
+use crate::coordinator::Intake;
 use crate::coordinator::timing::micros_between;
 use crate::entropy::Entropy;
 use crate::ids::{CallId, Ids, ShardId, Ticket};
@@ -85,9 +86,9 @@ impl Shard {
     ) -> Option<Input> {
         let mut turn = Turn { shard: self, node, entropy, now, effects, disk_us: 0 };
         match input {
-            Input::Client(call, request) => turn.client(call, request, Coordinator::begin),
-            Input::Relay(call, request) => turn.client(call, request, Coordinator::relay),
-            Input::Unlimited(call, request) => turn.client(call, request, Coordinator::begin_unlimited),
+            Input::Client(call, request) => turn.client(call, request, Intake::Limited),
+            Input::Relay(call, request) => turn.client(call, request, Intake::Relayed),
+            Input::Unlimited(call, request) => turn.client(call, request, Intake::Unlimited),
             Input::Peer(envelope) if node.is_routine(&envelope) => {
                 let Envelope { from, body, .. } = envelope;
                 turn.shard.report.heard.insert(from, now.monotonic);
@@ -105,9 +106,6 @@ impl Shard {
         None
     }
 }
-
-/// A way to take a request on.
-type Begin = fn(&mut Coordinator, &mut Context<'_>, View<'_>, Caller, Request);
 
 /// A shard at work.
 pub(super) struct Turn<'a> {
@@ -149,7 +147,9 @@ impl Turn<'_> {
         };
         let view = view!(node);
         act(coordinator, &mut cx, view);
-        while let (Some(body), Some(view)) = (cx.own.pop_front(), view) {
+        while let Some(view) = view {
+            coordinator.pass_turns(&mut cx, view);
+            let Some(body) = cx.own.pop_front() else { break };
             let body = match body {
                 Body::AskVersion(op) => {
                     Body::Version((op, acceptor::known_version(&node.durable_state, view.base)))
@@ -163,7 +163,7 @@ impl Turn<'_> {
         }
     }
 
-    fn client(&mut self, call: CallId, request: Request, begin: Begin) {
+    fn client(&mut self, call: CallId, request: Request, intake: Intake) {
         let (caller, has_left) = (Caller::Client(call), self.node.has_left);
         self.run(|coordinator, cx, view| {
             let Some(view) = view else {
@@ -174,7 +174,7 @@ impl Turn<'_> {
                     Err(if has_left { Failure::Left { node } } else { Failure::Waiting { node } }),
                 );
             };
-            begin(coordinator, cx, view, caller, request);
+            coordinator.begin(cx, view, caller, request, intake);
         });
     }
 
@@ -276,7 +276,9 @@ fn hear(coordinator: &mut Coordinator, cx: &mut Context<'_>, view: View<'_>, fro
         }
         Body::AskVote(request) => replica::acceptor::ask(cx, view, from, *request),
         Body::Scan(asked) => replica::scan::read(cx, view, from, *asked),
-        Body::Forward { op, request } => coordinator.begin(cx, view, Caller::Node(from, op), *request),
+        Body::Forward { op, request } => {
+            coordinator.begin(cx, view, Caller::Node(from, op), *request, Intake::Limited);
+        }
         body => coordinator.hear(cx, view, from, body),
     }
 }

@@ -17,7 +17,7 @@ impl Record {
     pub(crate) fn replace_all(&mut self, dot: Dot, mut sibling: Sibling) {
         let at = sibling.stamp.wall;
         if sibling.policy == ConflictPolicy::Lww {
-            sibling.stamp = self.rank_for(&sibling);
+            sibling.stamp = self.rank_for(dot, &sibling);
         }
         match self.typed.as_ref().and_then(|typed| typed.latest()) {
             Some(latest) => self.reset_to(latest),
@@ -25,6 +25,24 @@ impl Record {
         }
         self.clock.insert(dot, at);
         self.siblings.insert(dot, sibling);
+    }
+
+    /// Writes a plain value again with another TTL. It ranks one step higher, so it loses to any concurrent write.
+    pub(super) fn rewrite(&mut self, dot: Dot, mut sibling: Sibling) {
+        let seen = self.siblings.values().map(|sibling| sibling.stamp).max().max(self.lww_stamp());
+        self.remove_siblings(|_| true);
+        self.clock.insert(dot, sibling.stamp.wall);
+        sibling.stamp = Stamp::mint(Timestamp(0), seen);
+        self.siblings.insert(dot, sibling);
+    }
+
+    /// Whether it holds a plain value that consensus wrote.
+    pub(crate) fn is_decided_string(&self, wall: Timestamp) -> bool {
+        self.active_typed().is_none()
+            && self
+                .siblings
+                .iter()
+                .any(|(dot, sibling)| dot.actor == Actor::CONSENSUS && sibling.is_visible(wall))
     }
 
     /// Removes expired siblings for good, so that a slower clock cannot revive them. Returns whether there were any.
@@ -39,11 +57,14 @@ impl Record {
         has_expired
     }
 
-    /// A changed value ranks just above the old one. Otherwise it would undo a concurrent plain put or delete.
-    fn rank_for(&self, new: &Sibling) -> Stamp {
+    /// A value that consensus changes ranks just above the old one, or it would undo a concurrent plain put or delete.
+    fn rank_for(&self, dot: Dot, new: &Sibling) -> Stamp {
         let is_value = |sibling: &Sibling| sibling.is_under_lww() && sibling.content != Content::Tombstone;
         let seen = self.lww_stamp().unwrap_or_default();
-        if is_value(new) && (self.siblings.values().any(is_value) || !self.entries().is_empty()) {
+        if dot.actor == Actor::CONSENSUS
+            && is_value(new)
+            && (self.siblings.values().any(is_value) || !self.entries().is_empty())
+        {
             seen.next_update()
         } else {
             new.stamp.max(seen).next_write(new.request)

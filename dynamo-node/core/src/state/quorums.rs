@@ -76,6 +76,19 @@ impl ClusterState {
         self.protocol.number() >= 3
     }
 
+    /// Whether every member makes puts and updates take turns (rule P19).
+    pub fn has_write_order(&self) -> bool {
+        self.protocol.number() >= 4
+    }
+
+    /// Whether they do so in a bucket. With R+W<=N an update could miss the previous write anyway.
+    pub fn is_ordered(&self, bucket: BucketId) -> bool {
+        let overlaps = |bucket: &Bucket| self.quorum.with(bucket.r, bucket.w).is_ok_and(Quorum::overlaps);
+        self.has_write_order()
+            && self.is_convergent(bucket)
+            && self.buckets.get(&bucket).is_some_and(overlaps)
+    }
+
     /// A majority at the cluster's replication factor.
     pub fn key_majority(&self) -> u8 {
         self.quorum.n() / 2 + 1

@@ -126,7 +126,7 @@ impl Transfers {
         self.looked = Some(cx.now.monotonic);
         let state = view.state();
         let mut wants = self.fill(cx, view, &is_under_way);
-        wants.extend(self.verify(cx.now.monotonic, state, cx.me.node, &is_under_way));
+        wants.extend(self.verify(cx, state, &is_under_way));
         let mut busy = 0;
         for (&partition, copy) in &mut self.copies {
             let placed = state.placed(partition);
@@ -337,11 +337,11 @@ impl Transfers {
 
     fn verify(
         &mut self,
-        now: Instant,
+        cx: &Context<'_>,
         state: &ClusterState,
-        me: NodeId,
         is_under_way: &impl Fn(Want) -> bool,
     ) -> Vec<Want> {
+        let (now, me) = (cx.now.monotonic, cx.me.node);
         self.verifications.retain(|(from, partition), _| {
             let placed = state.placed(*partition);
             placed.is_holder(me) && !placed.is_holder(*from)
@@ -361,7 +361,7 @@ impl Transfers {
         let mut wants = Vec::new();
         for (tried, want) in waiting {
             let busy = busy.entry(want.peer).or_default();
-            if *busy < VERIFYING_MAX {
+            if *busy < VERIFYING_MAX || cx.config.flaws.verifies_all_at_once {
                 *busy += 1;
                 *tried = Some(now);
                 wants.push(want);

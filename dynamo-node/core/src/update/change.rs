@@ -18,7 +18,7 @@ pub struct Change {
     pub is_reset: bool,
     /// The sum of the increments, if there were any.
     pub increment: Option<i128>,
-    /// The members and fields that were added, set or removed.
+    /// The members and fields that were added, set or removed. Those that came and went again are left out.
     pub names: BTreeSet<Value>,
 }
 
@@ -61,8 +61,14 @@ impl Change {
         }
     }
 
+    /// Never an empty one, which a quota would refuse as growth.
     fn addition(&self) -> Option<Operation> {
         match &self.contents {
+            Contents::Collection(collection, _)
+                if !self.names.iter().any(|name| collection.contains(name)) =>
+            {
+                None
+            }
             Contents::Collection(Collection::Set(members), _) => {
                 Some(Operation::AddMembers(self.names.intersection(members).cloned().collect()))
             }

@@ -146,18 +146,19 @@ impl Draft {
         names: impl IntoIterator<Item = &'a Value>,
         bytes: usize,
     ) -> Option<&mut Collection> {
-        let mut names = names.into_iter().cloned().peekable();
+        let mut names = names.into_iter().peekable();
         names.peek()?;
-        self.change.names.extend(names);
         (self.is_changed, self.collection_bytes) = (true, bytes);
         if self.change.contents == Contents::Absent {
             self.change.contents = Contents::Collection(empty, self.deadline(Expiry::BucketDefault));
         }
-        if let Contents::Collection(collection, _) = &mut self.change.contents {
-            Some(collection)
-        } else {
-            None
+        let Contents::Collection(collection, _) = &mut self.change.contents else { return None };
+        for name in names {
+            if self.change.names.insert(name.clone()) && !collection.contains(name) {
+                self.new_names.insert(name.clone());
+            }
         }
+        Some(collection)
     }
 
     /// Returns how many of them the collection had.
@@ -172,7 +173,11 @@ impl Draft {
             };
             if let Some(value_bytes) = value_bytes {
                 self.collection_bytes -= name.len() + value_bytes;
-                self.change.names.insert(name.clone());
+                if self.new_names.remove(name) {
+                    self.change.names.remove(name);
+                } else {
+                    self.change.names.insert(name.clone());
+                }
                 self.is_changed = true;
             }
         }
@@ -190,6 +195,10 @@ impl Draft {
         entries: usize,
         bytes: usize,
     ) -> Result<(), OperationError> {
+        // Only a replacement is exempt: it restores a collection that predates a change of the bucket's policy.
+        if !self.environment.allows_collections {
+            return Err(OperationError::BucketKeepsSiblings);
+        }
         let grown = |size, before| if size > before { size } else { 0 };
         self.check_size(grown(entries, entries_before), grown(bytes, self.collection_bytes), 1)
     }
@@ -198,9 +207,7 @@ impl Draft {
         let (entries, bytes) = (entries as u64, bytes as u64);
         let entries_max = COLLECTION_ENTRIES_MAX * factor;
         let bytes_max = COLLECTION_BYTES_MAX.min(self.environment.value_bytes_max) * factor;
-        if !self.environment.allows_collections {
-            Err(OperationError::BucketKeepsSiblings)
-        } else if entries > entries_max {
+        if entries > entries_max {
             Err(OperationError::TooManyEntries { entries, max: entries_max })
         } else if bytes > bytes_max {
             Err(OperationError::CollectionTooLarge { bytes, max: bytes_max })

@@ -1,5 +1,7 @@
 //! The meaning of the operations on any key and on strings.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 use shared::key::Value;
 use shared::wire::update::{Contents, Expiry, Operation, OperationError, Output, SetCondition};
@@ -14,6 +16,8 @@ pub struct Draft {
     pub(super) is_changed: bool,
     /// The size of the collection, so that no operation has to add it up.
     pub(super) collection_bytes: usize,
+    /// The names that the key did not have before. Removing one leaves no trace, which bounds the size of the change.
+    pub(super) new_names: BTreeSet<Value>,
 }
 
 impl Draft {
@@ -21,7 +25,7 @@ impl Draft {
     pub fn new(contents: Contents, environment: Environment) -> Self {
         let collection_bytes = collection_bytes(&contents);
         let change = Change { before: contents.data_type(), contents, ..Change::default() };
-        Self { change, environment, is_changed: false, collection_bytes }
+        Self { change, environment, is_changed: false, collection_bytes, new_names: BTreeSet::new() }
     }
 
     /// The time at which all operations run, in milliseconds since 1970.
@@ -189,6 +193,9 @@ impl Draft {
 
     pub(super) fn reset(&mut self, contents: Contents) {
         self.collection_bytes = collection_bytes(&contents);
+        for name in std::mem::take(&mut self.new_names) {
+            self.change.names.remove(&name);
+        }
         (self.change.contents, self.change.is_reset, self.is_changed) = (contents, true, true);
     }
 

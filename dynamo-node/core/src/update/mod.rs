@@ -96,8 +96,10 @@ fn run(update: &Update, draft: &mut Draft, updated: &mut Updated) -> Result<(), 
     updated.is_written = draft.is_changed;
     draft.is_changed |= was_changed;
     let result = check_results(&updated.results, draft.environment.value_bytes_max);
+    let aborts =
+        |error: &OperationError| update.is_all_or_nothing || (update.aborts_at_limit && error.is_limit());
     let is_undone =
-        result.is_err() || (update.is_all_or_nothing && updated.results.iter().any(Result::is_err));
+        result.is_err() || updated.results.iter().any(|result| result.as_ref().is_err_and(aborts));
     if let Some(before) = before.filter(|_| is_undone) {
         (*draft, updated.is_written) = (before, false);
     }

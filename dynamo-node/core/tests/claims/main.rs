@@ -17,6 +17,7 @@ mod losing;
 mod metadata;
 mod modules;
 mod moving;
+mod one_order;
 mod pages;
 mod paper;
 mod pauses;

@@ -17,25 +17,25 @@ use shared::wire::update::{
 use crate::consensus::{updated, with_bucket};
 use crate::fixture::{Fixture, How};
 
-const KEY: &str = "cart";
+pub(crate) const KEY: &str = "cart";
 
 /// A cluster, the key's three owners, and its fallback.
-fn cluster() -> (Fixture, [u64; 4]) {
+pub(crate) fn cluster() -> (Fixture, [u64; 4]) {
     let fixture = with_bucket(ConflictPolicy::Lww, false);
     let mut nodes = fixture.owners(KEY);
     nodes.extend((1..=4).filter(|node| !fixture.owners(KEY).contains(node)));
     (fixture, nodes.try_into().unwrap())
 }
 
-fn update(fixture: &Fixture, operations: Vec<Operation>) -> Update {
+pub(crate) fn update(fixture: &Fixture, operations: Vec<Operation>) -> Update {
     Update::new(fixture.bucket(), fixture.row(KEY).key().clone(), operations).or_convergent()
 }
 
-fn send(fixture: &mut Fixture, node: u64, update: Update) -> Result<Updated, Failure> {
+pub(crate) fn send(fixture: &mut Fixture, node: u64, update: Update) -> Result<Updated, Failure> {
     updated(fixture.ask_within(4_000, node, None, Verb::Update(update)))
 }
 
-fn run(fixture: &mut Fixture, node: u64, operation: Operation) -> Result<Output, Failure> {
+pub(crate) fn run(fixture: &mut Fixture, node: u64, operation: Operation) -> Result<Output, Failure> {
     Ok(send(fixture, node, update(fixture, vec![operation]))?.results.remove(0).unwrap())
 }
 
@@ -50,7 +50,7 @@ fn read(fixture: &mut Fixture, node: u64) -> Got {
     got
 }
 
-fn contents(fixture: &mut Fixture, node: u64) -> Contents {
+pub(crate) fn contents(fixture: &mut Fixture, node: u64) -> Contents {
     Contents::of(&read(fixture, node).siblings)
 }
 
@@ -66,7 +66,7 @@ fn remove(member: &'static str) -> Operation {
     Operation::RemoveMembers(vec![member.into()])
 }
 
-fn split(fixture: &mut Fixture, left: &[u64], right: &[u64]) {
+pub(crate) fn split(fixture: &mut Fixture, left: &[u64], right: &[u64]) {
     left.iter().for_each(|&one| right.iter().for_each(|&other| fixture.split(one, other)));
     fixture.pass(6_000);
 }
@@ -293,4 +293,35 @@ fn a_trace_shows_the_read_and_the_replication() {
         [RoundPhase::Read, RoundPhase::Replicate]
     );
     assert_eq!((trace.proposer, trace.result.unwrap().is_written), (NodeId(a), true));
+}
+
+#[test]
+fn an_isolated_side_does_not_erase_a_set_that_the_majority_has_renewed() {
+    let (mut fixture, [a, b, c, d]) = cluster();
+    let ttl = |ms| Operation::Expire(Expiry::After(ms), TtlCondition::Always);
+    let [create, recreate] = ["milk", "tea"].map(|member| update(&fixture, vec![add(member), ttl(15_000)]));
+    send(&mut fixture, a, create).unwrap();
+    split(&mut fixture, &[a, b], &[c, d]);
+    run(&mut fixture, a, ttl(3_600_000)).unwrap();
+    let renewed = contents(&mut fixture, a).expires_ms();
+    fixture.pass(10_000);
+    assert_eq!(run(&mut fixture, c, add("bread")), Ok(Output::Integer(1)));
+    assert_eq!(run(&mut fixture, c, add("bread")), Ok(Output::Integer(0)));
+    assert!(matches!(send(&mut fixture, c, recreate), Err(Failure::QuorumNotMet { .. })));
+    fixture.heal();
+    fixture.pass(10_000);
+    let members = Collection::Set(["bread".into(), "milk".into()].into());
+    assert_eq!(contents(&mut fixture, c), Contents::Collection(members, renewed));
+}
+
+#[test]
+fn an_addition_on_an_isolated_side_does_not_revive_an_expired_set() {
+    let (mut fixture, [a, b, c, d]) = cluster();
+    run(&mut fixture, a, add("milk")).unwrap();
+    run(&mut fixture, a, Operation::Expire(Expiry::After(1_000), TtlCondition::Always)).unwrap();
+    split(&mut fixture, &[a, b], &[c, d]);
+    run(&mut fixture, c, add("bread")).unwrap();
+    fixture.heal();
+    fixture.pass(10_000);
+    assert_eq!(contents(&mut fixture, a), set_of(&["bread"]));
 }

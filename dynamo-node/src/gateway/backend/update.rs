@@ -25,6 +25,11 @@ impl Backend {
         self.declared().is_ok_and(|declared| declared.state.is_linearizable(bucket.id))
     }
 
+    /// Whether the bucket's puts and updates take turns on each key (rule P19).
+    pub(in crate::gateway) fn is_ordered(&self, bucket: Bucket) -> bool {
+        self.declared().is_ok_and(|declared| declared.state.is_ordered(bucket.id))
+    }
+
     /// For evaluating operations here. `None` is a bucket that does not exist yet.
     pub(in crate::gateway) fn environment(
         &self,

@@ -171,6 +171,7 @@ impl Script {
         let batch = Box::new(UpdateBatch {
             updates: vec![Update::new(row.bucket(), row.key().clone(), operations)],
             read: self.one_in(4).then(|| (self.foreign(&row), self.stamp(partition))),
+            read_failure: None,
             request: RequestId(self.draw().into()),
             environment: Environment {
                 now_ms,

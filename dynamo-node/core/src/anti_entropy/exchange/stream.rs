@@ -94,6 +94,7 @@ impl Exchange {
         view: View<'_>,
         reply: StreamReply,
     ) -> Vec<Compared> {
+        self.is_peer_intact &= !reply.lacks_data;
         if reply.lacks_data && !self.is_rebuilding(view) {
             // Absence there is no evidence (rule P7). It is asked again after the timeout.
             return Vec::new();

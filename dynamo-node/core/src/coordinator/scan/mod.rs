@@ -309,6 +309,7 @@ impl Scan {
                     Ok(is_live) => is_live,
                     // No other owner can repair it. The rest stays within reach, and reading this key reports the corruption.
                     Err(_) if owners.len() == 1 => true,
+                    Err(_) if needed == 1 && cx.config.flaws.lists_corrupt_rows => true,
                     Err(node) => {
                         let reason = format!(
                             "its copy of key {} is corrupt, and too few other replicas have one",

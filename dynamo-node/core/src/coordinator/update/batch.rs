@@ -6,7 +6,7 @@ use shared::error::Failure;
 use shared::level::Durability;
 use shared::map::ConflictPolicy;
 use shared::wire::client::Written;
-use shared::wire::rpc::Answer;
+use shared::wire::rpc::{Answer, Stamping};
 use shared::wire::update::{Contents, Update, Version};
 
 use super::poll::Findings;
@@ -18,7 +18,7 @@ use crate::record::{Author, Ballot, Content, Encoded, History, Proposal, Record,
 use crate::row::Row;
 use crate::time::Timestamp;
 use crate::update::{self, Change};
-use crate::version::{Actor, context};
+use crate::version::{Actor, Stamp, context};
 use crate::view::View;
 
 /// The next state of a key.
@@ -106,7 +106,11 @@ impl<'a> Draft<'a> {
         let writes = change.is_some();
         if let Some(mut change) = change {
             change.is_reset |= self.is_plain_string(&change);
-            self.record.apply(change, self.author(cx, waiter));
+            let author = self.author(cx, waiter);
+            if change.is_reset {
+                self.exclude_plain_writes(author);
+            }
+            self.record.apply(change, author);
             self.written();
             updated.version = Version::of_siblings(&siblings_of(self.view, &self.record, self.earliest));
         }
@@ -118,7 +122,10 @@ impl<'a> Draft<'a> {
         let sent = Timestamp(waiter.named.sent_ms);
         let is_duplicate =
             self.history.has_put(write.request, sent, self.earliest).ok_or_else(|| unknown(self.view))?;
-        if !is_duplicate {
+        // It may have run as a plain write, before the bucket was made linearizable.
+        let ran_before =
+            self.record.knows(write.request) && !matches!(waiter.named.stamping, Stamping::Above(_));
+        if !is_duplicate && !ran_before {
             self.put_once(cx, waiter, write)?;
         }
         let is_current = self.record.siblings.values().any(|sibling| sibling.request == write.request);
@@ -154,10 +161,22 @@ impl<'a> Draft<'a> {
             let expires = waiter.ttl_ms().map(|ttl_ms| Timestamp(self.latest.0.saturating_add(ttl_ms)));
             let expires = if is_backdated { write.expires } else { expires };
             let author = self.author(cx, waiter);
+            self.exclude_plain_writes(author);
             self.record.replace_all(author.dot, author.sibling(write.content.clone(), expires));
             self.written();
         }
         Ok(())
+    }
+
+    /// In a bucket that was made linearizable, an earlier plain write may still arrive. It must not become a sibling.
+    fn exclude_plain_writes(&mut self, author: Author) {
+        let (state, bucket) = (self.view.state(), self.row.bucket());
+        let was_lww =
+            state.buckets.get(&bucket).is_some_and(|bucket| bucket.conflict_policy == ConflictPolicy::Lww);
+        if was_lww && state.is_linearizable(bucket) {
+            let stamp = Stamp::mint(author.wall, self.record.lww_stamp());
+            self.record.reset_to((stamp, author.dot));
+        }
     }
 
     /// Whether a string is simply written again. Where convergent increments can be concurrent, that would drop them.

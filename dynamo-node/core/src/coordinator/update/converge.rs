@@ -9,7 +9,7 @@ use shared::wire::conditional::{RoundPhase, RoundStep};
 use shared::wire::rpc::Answer;
 use shared::wire::update::Updated;
 
-use super::waiter::{Evaluated, Waiter};
+use super::waiter::{Evaluated, Waiter, copies_value};
 use super::{BATCH_MAX, trace};
 use crate::context::Context;
 use crate::coordinator::get::Get;
@@ -154,13 +154,10 @@ impl Converge {
         self.batch.iter_mut().for_each(|waiter| waiter.slot = None);
         self.phase = Phase::Idle;
         if cx.config.flaws.skips_read || self.batch.is_empty() {
-            return self.write(cx, view, None);
+            return self.write(cx, view, None, None);
         }
         // Additions proceed without the read, so it must leave them time.
-        let owners = view.placed(&self.row).readers();
-        let owners_up = owners.iter().filter(|&&owner| view.members.is_up(owner));
-        let is_likely =
-            owners_up.count() >= usize::from(self.settings.quorums.for_list(view.state(), owners).r());
+        let is_likely = self.lack_of_owners(view).is_none();
         let half_ms = self.latest_deadline().since_ms(cx.now.monotonic).div_ceil(2);
         let wait_ms =
             if is_likely { half_ms } else { half_ms.min(cx.config.reroute_after_ms + cx.farthest_ms) };
@@ -168,6 +165,14 @@ impl Converge {
         let (get, step) =
             Get::for_update(cx, view, op, (&self.row, self.settings), deadline, self.is_traced());
         self.after_read(cx, view, get, (op, step))
+    }
+
+    /// The failure to report if fewer than R owners are up.
+    fn lack_of_owners(&self, view: View<'_>) -> Option<Failure> {
+        let owners = view.placed(&self.row).readers();
+        let needed = self.settings.quorums.for_list(view.state(), owners).r();
+        let reached = owners.iter().map(|&owner| u8::from(view.members.is_up(owner))).sum();
+        (reached < needed).then_some(Failure::QuorumNotMet { needed, reached, uncompared: 0 })
     }
 
     fn after_read(
@@ -183,22 +188,35 @@ impl Converge {
             return next;
         }
         let (read, failure) = get.into_read();
-        match failure {
+        match &failure {
             None => trace::note(cx, &mut self.batch, cx.me.node, RoundPhase::Read, || RoundStep::Majority),
             Some(failure) => self
                 .batch
                 .extract_if(.., |waiter| waiter.needs_read())
-                .for_each(|waiter| waiter.fail(cx, view, &self.row, &failure)),
+                .for_each(|waiter| waiter.fail(cx, view, &self.row, failure)),
         }
-        self.write(cx, view, read)
+        if read.as_ref().is_some_and(|(record, _)| record.is_decided_string(cx.cluster_time)) {
+            for mut waiter in self.batch.extract_if(.., |waiter| waiter.update().is_some_and(copies_value)) {
+                waiter.is_convergent = false;
+                self.queue.push_back(waiter);
+            }
+        }
+        self.write(cx, view, read, failure.or_else(|| self.lack_of_owners(view)))
     }
 
-    fn write(&mut self, cx: &mut Context<'_>, view: View<'_>, read: Option<Read>) -> (OpId, Step) {
+    fn write(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        read: Option<Read>,
+        read_failure: Option<Failure>,
+    ) -> (OpId, Step) {
         let op = cx.ids.operation();
         let Some(first) = self.batch.first() else { return (op, Step::Done) };
         let batch = UpdateBatch {
             updates: self.batch.iter().filter_map(Waiter::update).cloned().collect(),
             read,
+            read_failure,
             request: first.named.id,
             environment: first.environment(view, &self.row, cx.cluster_time),
             flaws: cx.config.flaws,

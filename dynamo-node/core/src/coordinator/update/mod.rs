@@ -29,10 +29,10 @@ use shared::id::NodeId;
 use shared::wire::rpc::{Request, Verb};
 use shared::wire::update::Convergent;
 
-use super::forward::{Forward, minting_fallbacks};
+use super::forward::Forward;
 use super::operation::{Operation, deadline_of};
-use super::settings::Settings;
-use super::{Coordinator, Entry, Event, Step, refuse};
+use super::order::{Route, route};
+use super::{Coordinator, Entry, Event, Intake, Step, refuse};
 use crate::context::{Caller, Context};
 use crate::ids::OpId;
 use crate::input::key_of;
@@ -44,7 +44,7 @@ pub(super) use converge::Converge;
 pub(super) use delegate::Delegate;
 use duplicates::Duplicates;
 pub(super) use proposer::Proposer;
-pub(super) use waiter::Waiter;
+pub(super) use waiter::{Waiter, copies_value};
 
 /// The most requests in one round.
 const BATCH_MAX: usize = 128;
@@ -56,7 +56,7 @@ const ALIVE_FOR_MS: u64 = 20;
 #[derive(Debug, Default)]
 pub(super) struct Updates {
     /// The operation that has a key's turn, and queues its other requests.
-    turns: BTreeMap<Row, OpId>,
+    pub(super) turns: BTreeMap<Row, OpId>,
     /// The requests in their queues.
     pub(super) waiting: usize,
     duplicates: Duplicates,
@@ -93,12 +93,12 @@ pub(super) fn row_of(view: View<'_>, caller: Caller, verb: &Verb) -> Option<Row>
     (is_update(verb) || view.state().is_linearizable(bucket)).then(|| Row::new(bucket, key.clone()))
 }
 
-fn is_update(verb: &Verb) -> bool {
+pub(super) fn is_update(verb: &Verb) -> bool {
     matches!(verb, Verb::Update(_) | Verb::TraceUpdate(_))
 }
 
 /// The quorums of an update that runs without consensus.
-fn convergent(view: View<'_>, verb: &Verb) -> Option<Convergent> {
+pub(super) fn convergent(view: View<'_>, verb: &Verb) -> Option<Convergent> {
     let (Verb::Update(update) | Verb::TraceUpdate(update)) = verb else { return None };
     update.convergent.filter(|_| update.may_converge() && view.state().is_convergent(update.bucket))
 }
@@ -116,40 +116,15 @@ fn unknown(view: View<'_>) -> Failure {
     Failure::OutcomeUnknown { needed: needed(view), reached: 0 }
 }
 
-/// The nodes that could coordinate a request. All nodes prefer the same one, which avoids duels.
-fn candidates(view: View<'_>, row: &Row, verb: &Verb, is_relayed: bool) -> Vec<NodeId> {
-    let (members, readers, convergent) = (view.members, view.placed(row).readers(), convergent(view, verb));
-    let is_sloppy = |quorums: Convergent| {
-        Settings::of(view.state(), row.bucket(), quorums.into()).is_ok_and(|settings| !settings.strict)
-    };
-    let is_fit = |&node: &NodeId| {
-        if node == members.me {
-            convergent.is_some() || view.may_propose(row)
-        } else {
-            members.is_not_down(node)
-        }
-    };
-    let mut owners: Vec<NodeId> =
-        if !readers.iter().any(|&owner| members.is_up(owner)) && convergent.is_some_and(is_sloppy) {
-            minting_fallbacks(view, &view.preference_list(row))
-        } else {
-            readers.iter().copied().filter(is_fit).collect()
-        };
-    owners.sort_by_key(|&node| {
-        (is_relayed && node == members.me, !members.is_up(node), members.is_draining(node))
-    });
-    owners
-}
-
 impl Coordinator {
-    /// Queues a request here or forwards it. `is_relayed`: this node's store has refused it before.
+    /// Queues a request here or forwards it.
     pub(super) fn propose(
         &mut self,
         cx: &mut Context<'_>,
         view: View<'_>,
         caller: Caller,
         (row, request): (Row, Request),
-        is_relayed: bool,
+        intake: Intake,
     ) {
         if matches!(caller, Caller::Node(_, op) if !self.updates.duplicates.is_first(cx, op)) {
             return;
@@ -157,17 +132,13 @@ impl Coordinator {
         if self.operations.len().max(self.updates.waiting) >= cx.config.shard_operations_max() {
             return refuse(cx, view, caller);
         }
-        if matches!(caller, Caller::Client(_))
-            && view.state().has_consensus()
-            && view.state().buckets.contains_key(&row.bucket())
-        {
-            let owners = candidates(view, &row, &request.verb, is_relayed);
-            if owners.first().is_some_and(|&first| first != cx.me.node) {
-                return self.forward_to(cx, view, caller, (row, request), owners);
-            }
+        match route(cx, view, caller, (&row, &request.verb), intake) {
+            Route::Here => {}
+            Route::Forward(owners) => return self.forward_to(cx, view, caller, (row, request), owners),
+            Route::Refuse(failure) => return cx.answer(caller, view.state().version, Err(failure)),
         }
         match Waiter::new(cx, view, caller, &row, request) {
-            Ok(waiter) => self.enqueue(cx, view, row, waiter),
+            Ok(waiter) => self.order_update(cx, view, row, waiter),
             Err(failure) => cx.answer(caller, view.state().version, Err(failure)),
         }
     }
@@ -175,15 +146,24 @@ impl Coordinator {
     /// Completes an abandoned proposal, which would keep its row from being purged.
     pub(crate) fn finish_round(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row) {
         if let Ok(waiter) = Waiter::for_nobody(cx, view, &row) {
-            self.enqueue(cx, view, row, waiter);
+            self.enqueue(cx, view, row, [waiter].into());
         }
     }
 
-    fn enqueue(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row, waiter: Waiter) {
-        match self.updates.turn_of(&row) {
-            Some(op) => self.happen(cx, view, op, Event::Submitted(Box::new(waiter))),
-            None => self.begin_turn(cx, view, row, [waiter].into()),
+    /// Adds requests to the next rounds of their key.
+    pub(super) fn enqueue(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        row: Row,
+        mut waiters: VecDeque<Waiter>,
+    ) {
+        while let Some(op) = self.updates.turn_of(&row)
+            && let Some(waiter) = waiters.pop_front()
+        {
+            self.happen(cx, view, op, Event::Submitted(Box::new(waiter)));
         }
+        self.begin_turn(cx, view, row, waiters);
     }
 
     /// The oldest request decides which kind has the turn.
@@ -214,6 +194,7 @@ impl Coordinator {
         if let Some((put, wake)) = write {
             self.keep(cx, view, Entry::new(entry.op, Operation::Put(put)), Step::Wait(wake));
         }
+        self.order.changed.push(row.clone());
         self.begin_turn(cx, view, row, waiters);
     }
 

@@ -41,11 +41,11 @@ pub(super) struct Evaluated {
 /// A request that waits for a decision.
 #[derive(Debug)]
 pub(in crate::coordinator) struct Waiter {
-    pub(super) caller: Caller,
-    pub(super) named: Named,
+    pub(in crate::coordinator) caller: Caller,
+    pub(in crate::coordinator) named: Named,
     pub(super) task: Task,
     pub(super) settings: Settings,
-    pub(super) deadline: Instant,
+    pub(in crate::coordinator) deadline: Instant,
     /// The proposals that contain it. Another proposer may complete any of them.
     pub(super) attempts: Vec<(Ballot, Evaluated)>,
     /// Whether it runs without consensus.
@@ -59,6 +59,22 @@ pub(in crate::coordinator) struct Waiter {
     /// `None` unless it is traced.
     pub(super) events: Option<Vec<RoundEvent>>,
     pub(super) stopwatch: Stopwatch,
+}
+
+/// Whether a write is correct whatever was read.
+fn is_blind(operation: &Operation) -> bool {
+    operation.is_addition() || matches!(operation, Operation::Set { expiry: Some(_), .. })
+}
+
+/// Whether a plain write begins by copying the value or its TTL. If consensus wrote that, as for a lock, the copy needs
+/// consensus too, or it could undo a concurrent decision.
+pub(in crate::coordinator) fn copies_value(update: &Update) -> bool {
+    let first = update.operations.iter().find(|operation| operation.may_write());
+    update.allows_resets
+        && matches!(
+            first,
+            Some(Operation::Expire(..) | Operation::GetAndExpire(_) | Operation::Set { expiry: None, .. })
+        )
 }
 
 impl Waiter {
@@ -136,7 +152,7 @@ impl Waiter {
             && matches!(&self.task, Task::Update(update) if !update.preconditions.is_empty())
     }
 
-    pub(super) fn update(&self) -> Option<&Update> {
+    pub(in crate::coordinator) fn update(&self) -> Option<&Update> {
         if let Task::Update(update) = &self.task { Some(update) } else { None }
     }
 
@@ -145,7 +161,9 @@ impl Waiter {
         let has = |kind: fn(&Operation) -> bool| {
             self.update().is_some_and(|update| update.operations.iter().any(kind))
         };
-        self.settings.strict || has(Operation::is_removal) || !has(Operation::is_addition)
+        self.settings.strict
+            || has(|operation| operation.is_removal() || (operation.is_plain_write() && !is_blind(operation)))
+            || !has(is_blind)
     }
 
     /// The TTL of a value that names none.

@@ -5,13 +5,14 @@ use std::sync::Arc;
 use shared::error::Failure;
 use shared::id::RequestId;
 use shared::map::ConflictPolicy;
-use shared::wire::update::{Update, Updated};
+use shared::wire::types::DataType;
+use shared::wire::update::{Contents, Operation, Update, Updated};
 
-use super::super::{Losses, Record};
+use super::super::{Content, Losses, Record};
 use super::Author;
 use crate::flaws::Flaws;
 use crate::time::Timestamp;
-use crate::update::{self, Draft, Environment};
+use crate::update::{self, Change, Draft, Environment};
 use crate::version::actor::Minter;
 use crate::version::{Actor, Dot, Stamp};
 
@@ -25,6 +26,8 @@ pub struct UpdateBatch {
     pub updates: Vec<Update>,
     /// `None`: no replica that responded has the key.
     pub read: Option<Read>,
+    /// Why the read may lack acknowledged writes, if it did not reach R owners.
+    pub read_failure: Option<Failure>,
     /// The request of the first update.
     pub request: RequestId,
     /// The time and the bucket's settings.
@@ -57,12 +60,71 @@ impl UpdateBatch {
                 expired.reset_to((Stamp::at(wall), dot));
             }
         }
+        // The owners that were not read may have extended the TTL, and a stored expiry would erase the collection there.
+        let doubt =
+            self.read_failure.as_ref().filter(|_| !Arc::ptr_eq(record, &current)).and_then(|failure| {
+                Some((
+                    record.typed_contents(wall).map(|(held, _)| held).filter(|held| held.is_collection())?,
+                    failure,
+                ))
+            });
         let mut draft = Draft::new(current.contents(wall), self.environment);
-        let results = self.updates.iter().map(|update| update::evaluate_next(update, &mut draft)).collect();
-        let Some(change) = draft.into_change() else { return Applied { results, ..Applied::default() } };
+        let results: Vec<_> = self.updates.iter().map(|update| evaluate(update, &mut draft, doubt)).collect();
+        let mut change = draft.into_change();
+        // Deleting a missing key leaves a tombstone too, which beats an earlier write that is still a hint.
+        if self.updates.iter().zip(&results).any(|(update, result)| result.is_ok() && deletes(update)) {
+            change.get_or_insert_default().is_reset = true;
+        }
+        let Some(change) = change else { return Applied { results, ..Applied::default() } };
+        let unexpired =
+            doubt.filter(|_| !change.is_reset).map(|_| (Arc::clone(record), change.names.clone()));
         *record = current;
         let dot = minter.next(record.clock.get(minter.actor), fresh);
         let author = Author { dot, request: self.request, wall, policy: ConflictPolicy::Lww, flaws };
-        Applied { results, minted: Some(dot), losses: Arc::make_mut(record).apply(change, author) }
+        let losses = self.write(Arc::make_mut(record), change, author);
+        if let Some((before, names)) = unexpired {
+            Arc::make_mut(record).undo_expiry(&before, &names);
+        }
+        Applied { results, minted: Some(dot), losses }
     }
+
+    /// A plain string stays one when a plain write changes its TTL.
+    fn write(&self, record: &mut Record, change: Change, author: Author) -> Losses {
+        let is_plain =
+            record.active_typed().is_none() && self.updates.iter().any(|update| update.allows_resets);
+        match change {
+            Change {
+                contents: Contents::Value(value, expires_ms), is_reset: false, increment: None, ..
+            } if is_plain => {
+                record.rewrite(author.dot, author.sibling(Content::Value(value), expires_ms.map(Timestamp)));
+                Losses::default()
+            }
+            change => record.apply(change, author),
+        }
+    }
+}
+
+fn deletes(update: &Update) -> bool {
+    update.allows_resets && !update.is_all_or_nothing && update.operations.contains(&Operation::Delete)
+}
+
+/// While the expiry of a collection of this type is in doubt, an update fails if it needs that expiry to be stored. A new
+/// TTL does, since it would revive the old entries, and so does another type.
+fn evaluate(
+    update: &Update,
+    draft: &mut Draft,
+    doubt: Option<(DataType, &Failure)>,
+) -> Result<Updated, Failure> {
+    let Some((held, failure)) = doubt.filter(|_| !deletes(update)) else {
+        return update::evaluate_next(update, draft);
+    };
+    let mut trial = draft.clone();
+    let updated = update::evaluate_next(update, &mut trial)?;
+    if let Some(Change { contents, is_reset: false, .. }) = trial.clone().into_change()
+        && (contents.expires_ms().is_some() || contents.data_type().is_some_and(|after| after != held))
+    {
+        return Err(failure.clone());
+    }
+    *draft = trial;
+    Ok(updated)
 }

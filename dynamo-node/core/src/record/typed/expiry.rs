@@ -4,6 +4,10 @@
 //! apply it to a copy, and the next update or tombstone collection stores it.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use shared::key::Value;
 
 use super::super::{Content, Record};
 use crate::time::Timestamp;
@@ -51,6 +55,20 @@ impl Record {
             has_expired = true;
         }
         has_expired
+    }
+
+    /// Brings back what expiring `before` has dropped, except the entries with these names, which were changed since. Readers
+    /// still hide it, unless a merge extends the TTL.
+    pub(super) fn undo_expiry(&mut self, before: &Self, names: &BTreeSet<Value>) {
+        let reset = self.reset_stamp();
+        let expired = before.entries().iter().filter(|entry| {
+            Some(entry.stamp) <= reset && entry.item.name().is_none_or(|name| !names.contains(name))
+        });
+        let typed = Arc::make_mut(self.typed.get_or_insert_default());
+        typed.entries.extend(expired.cloned());
+        typed.entries.sort_by(|one, other| one.id().cmp(&other.id()));
+        typed.ttl = before.typed.as_ref().and_then(|typed| typed.ttl);
+        *self = Self { clock: self.clock.clone(), typed: self.typed.take(), ..before.clone() };
     }
 
     /// Drops the base, and the entries up to this stamp.

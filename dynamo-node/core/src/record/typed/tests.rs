@@ -48,6 +48,7 @@ impl Replica {
         let batch = UpdateBatch {
             updates: vec![Update::new(BucketId(1), Key::new("key").unwrap(), operations)],
             read: None,
+            read_failure: None,
             request: self.request(),
             environment: Environment { now_ms, ..ENVIRONMENT },
             flaws: Flaws::default(),

@@ -1,0 +1,125 @@
+//! Hands a partition from one coordinator to the next, by Ricart-Agrawala mutual exclusion with retained grants.
+//!
+//! Of any two members, at most one has the other's grant. A coordinator needs those of all responsive members, and keeps
+//! them until one claims the partition back. So a stable cluster sends no messages, and order does not depend on routing.
+
+use std::collections::BTreeMap;
+
+use shared::id::NodeId;
+use shared::token::PartitionId;
+
+use super::POLL_MS;
+use super::route::is_active;
+use crate::context::Context;
+use crate::message::{Body, Turn};
+use crate::time::Instant;
+use crate::view::View;
+
+/// This node's right to coordinate one partition.
+#[derive(Debug)]
+pub(super) struct Grants {
+    partition: PartitionId,
+    /// Until when each is valid. Only those that were assumed after a timeout expire.
+    received: BTreeMap<NodeId, Instant>,
+    /// The tickets of other nodes' unanswered claims.
+    deferred: BTreeMap<NodeId, u64>,
+    own: Option<Claim>,
+    highest_ticket: u64,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Claim {
+    ticket: u64,
+    began: Instant,
+    resend_at: Instant,
+}
+
+impl Grants {
+    pub(super) fn new(partition: PartitionId) -> Self {
+        Self { partition, received: BTreeMap::new(), deferred: BTreeMap::new(), own: None, highest_ticket: 0 }
+    }
+
+    /// Whether no claim is open.
+    pub(super) fn is_settled(&self) -> bool {
+        self.own.is_none() && self.deferred.is_empty()
+    }
+
+    /// Whether writes may start.
+    pub(super) fn is_held(&self, cx: &Context<'_>, view: View<'_>) -> bool {
+        self.is_settled() && self.missing(cx, view).next().is_none()
+    }
+
+    /// Opens a claim, unless one is open.
+    pub(super) fn claim(&mut self, cx: &Context<'_>) {
+        if self.own.is_none() {
+            // The time keeps the tickets of different incarnations apart.
+            self.highest_ticket = self.highest_ticket.saturating_add(1).max(cx.cluster_time.0);
+            let now = cx.now.monotonic;
+            self.own = Some(Claim { ticket: self.highest_ticket, began: now, resend_at: now });
+        }
+    }
+
+    pub(super) fn claimed_by(&mut self, node: NodeId, ticket: u64) {
+        self.highest_ticket = self.highest_ticket.max(ticket);
+        let latest = self.deferred.entry(node).or_default();
+        *latest = ticket.max(*latest);
+    }
+
+    pub(super) fn granted_by(&mut self, node: NodeId, ticket: u64) {
+        if self.own.is_some_and(|own| own.ticket == ticket) {
+            self.received.insert(node, Instant(u64::MAX));
+        }
+    }
+
+    /// Whether another node's claim precedes this node's own.
+    pub(super) fn is_wanted(&self, me: NodeId) -> bool {
+        self.deferred.iter().any(|(&node, &ticket)| precedes((ticket, node), self.own, me))
+    }
+
+    /// Grants those claims. No write may be running.
+    pub(super) fn grant(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        let (own, me, token) = (self.own, cx.me.node, view.arc(self.partition).first);
+        for (node, ticket) in self.deferred.extract_if(.., |&node, ticket| precedes((*ticket, node), own, me))
+        {
+            self.received.remove(&node);
+            cx.send(node, Body::Turn(Turn::Grant { token, ticket }));
+            if let Some(own) = &mut self.own {
+                own.resend_at = cx.now.monotonic;
+            }
+        }
+    }
+
+    /// Asks for the grants that the open claim lacks. Returns whether it has just succeeded.
+    pub(super) fn pursue(&mut self, cx: &mut Context<'_>, view: View<'_>) -> bool {
+        let Some(own) = self.own.filter(|_| !self.is_wanted(cx.me.node)) else { return false };
+        let (now, missing) = (cx.now.monotonic, self.missing(cx, view).collect::<Vec<_>>());
+        let waited_ms = now.since_ms(own.began);
+        if missing.is_empty() || waited_ms >= cx.config.retry_after_ms {
+            // A member that answers probes but no claims must not delay every write.
+            self.received
+                .extend(missing.into_iter().map(|node| (node, now.plus_ms(cx.config.down_after_ms))));
+            self.own = None;
+            return true;
+        }
+        if now >= own.resend_at {
+            let claim = Turn::Claim { token: view.arc(self.partition).first, ticket: own.ticket };
+            missing.into_iter().for_each(|node| cx.send(node, Body::Turn(claim.clone())));
+            self.own = Some(Claim { resend_at: now.plus_ms(POLL_MS + waited_ms / 2), ..own });
+        }
+        false
+    }
+
+    /// Former owners and fallbacks coordinate too, so all members of this site are asked.
+    fn missing(&self, cx: &Context<'_>, view: View<'_>) -> impl Iterator<Item = NodeId> {
+        view.state().members.keys().copied().filter(move |&node| {
+            node != cx.me.node
+                && self.received.get(&node).is_none_or(|&until| until <= cx.now.monotonic)
+                && !view.members.is_far(node)
+                && is_active(cx, view, self.partition, node)
+        })
+    }
+}
+
+fn precedes(other: (u64, NodeId), own: Option<Claim>, me: NodeId) -> bool {
+    own.is_none_or(|own| other < (own.ticket, me))
+}

@@ -1,0 +1,97 @@
+//! Brings a put to its key's coordinator, and keeps the turn from its first round to the end of its second.
+
+use shared::id::RequestId;
+use shared::wire::rpc::{Request, Stamping};
+
+use super::queue::{Kind, Write};
+use super::route::{Route, has_majority, route};
+use crate::context::{Caller, Context};
+use crate::coordinator::forward::{Forward, put_of};
+use crate::coordinator::operation::{Operation, deadline_of};
+use crate::coordinator::put::Ending;
+use crate::coordinator::{Coordinator, Entry, Intake, refuse};
+use crate::message::{Body, Turn};
+use crate::row::Row;
+use crate::view::View;
+
+/// How many completed puts a shard remembers.
+const COMPLETED_MAX: usize = 1_024;
+
+/// The row of a put that takes turns with updates. Across sites that would cost a round trip, and without a majority its
+/// availability. A restored version ranks below concurrent writes anyway.
+pub(in crate::coordinator) fn row_of_put(cx: &Context<'_>, view: View<'_>, request: &Request) -> Option<Row> {
+    let put = put_of(&request.verb).filter(|put| view.state().is_ordered(put.bucket))?;
+    let row = Row::new(put.bucket, put.key.clone());
+    let is_exempt = matches!(request.options.stamping, Stamping::Backdated(_))
+        || view.placed(&row).readers().iter().any(|&owner| view.members.is_far(owner))
+        || cx.config.flaws.puts_skip_queue;
+    (!is_exempt && has_majority(cx, view, &row)).then_some(row)
+}
+
+impl Coordinator {
+    /// Forwards, starts or queues a put.
+    pub(in crate::coordinator) fn order_put(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        caller: Caller,
+        (row, request): (Row, Request),
+        intake: Intake,
+    ) {
+        // Load is shed where a put enters. Refusing it here would only move the partition to the next owner.
+        let is_limited = intake == Intake::Limited && matches!(caller, Caller::Client(_));
+        if (is_limited && self.is_queue_too_long(cx, &request.verb)) || !self.has_room(cx, &request.verb) {
+            return refuse(cx, view, caller);
+        }
+        let deadline = deadline_of(cx, &request);
+        match route(cx, view, caller, (&row, &request.verb), intake) {
+            Route::Here => {}
+            Route::Refuse(failure) => return cx.answer(caller, view.state().version, Err(failure)),
+            Route::Forward(owners) => {
+                let op = cx.ids.operation();
+                let mut forward = Box::new(Forward::to_queue(cx, caller, &request, owners, deadline));
+                let step = forward.start(cx, view, op);
+                let entry = Entry { is_limited, ..Entry::new(op, Operation::Forward(forward)) };
+                return self.keep_new(cx, view, entry, step);
+            }
+        }
+        // A second round has the turn already, possibly on the previous coordinator.
+        if matches!(request.options.stamping, Stamping::Above(_)) || self.is_free(cx, view, &row, Kind::Put) {
+            self.start(cx, view, caller, request, is_limited, Some(row));
+        } else {
+            self.wait(cx, view, row, (Write::Put(caller, Box::new(request)), Kind::Put), deadline);
+        }
+    }
+
+    /// A put that had its key's turn is answered.
+    pub(in crate::coordinator) fn put_ended(
+        &mut self,
+        cx: &mut Context<'_>,
+        view: View<'_>,
+        row: Row,
+        (id, ending): (RequestId, Ending),
+    ) {
+        let order = &mut self.order;
+        let Some(key) = order.keys.get_mut(&row) else { return };
+        key.running_puts = key.running_puts.saturating_sub(1);
+        match ending {
+            // No second round follows a duplicate of a put that has completed.
+            Ending::Outranked if !order.completed.contains(&id) && !cx.config.flaws.frees_outranked_turn => {
+                key.outranked.push((id, cx.now.monotonic));
+            }
+            Ending::Outranked | Ending::Failed => {}
+            Ending::Written { is_second_round } => {
+                if !key.complete(id) && is_second_round {
+                    for &node in
+                        view.state().members.keys().filter(|&&node| view.members.liveness.is_up(node))
+                    {
+                        cx.send(node, Body::Turn(Turn::Completed { row: row.clone(), put: id }));
+                    }
+                }
+                order.completed.truncate(COMPLETED_MAX - 1);
+                order.completed.push_front(id);
+            }
+        }
+        order.changed.push(row);
+    }
+}

@@ -1,0 +1,102 @@
+//! Chooses a key's coordinator. All nodes prefer the same one, which avoids handovers and duelling proposers.
+
+use shared::error::Failure;
+use shared::id::NodeId;
+use shared::token::PartitionId;
+use shared::wire::rpc::Verb;
+use shared::wire::update::Convergent;
+
+use crate::context::{Caller, Context};
+use crate::coordinator::Intake;
+use crate::coordinator::forward::minting_fallbacks;
+use crate::coordinator::settings::Settings;
+use crate::coordinator::update::{convergent, copies_value, is_update};
+use crate::ring::phase::majority_of;
+use crate::row::Row;
+use crate::view::View;
+
+/// Where a request runs.
+pub(in crate::coordinator) enum Route {
+    Here,
+    /// On the first of these that responds.
+    Forward(Vec<NodeId>),
+    /// The node that forwarded it should try the next owner.
+    Refuse(Failure),
+}
+
+/// A request is forwarded one hop at most.
+pub(in crate::coordinator) fn route(
+    cx: &Context<'_>,
+    view: View<'_>,
+    caller: Caller,
+    (row, verb): (&Row, &Verb),
+    intake: Intake,
+) -> Route {
+    let (me, state) = (cx.me.node, view.state());
+    let gives_way = is_stalled(cx) && state.is_ordered(row.bucket());
+    match caller {
+        Caller::Client(_) if state.has_consensus() && state.buckets.contains_key(&row.bucket()) => {
+            let nodes = candidates(cx, view, (row, verb), gives_way || intake == Intake::Relayed);
+            if nodes.first().is_some_and(|&first| first != me) { Route::Forward(nodes) } else { Route::Here }
+        }
+        // Only the first owner refuses, so that writes go on if every disk is slow.
+        Caller::Node(from, _) if gives_way && from != me => {
+            match candidates(cx, view, (row, verb), false).as_slice() {
+                [first, _, ..] if *first == me => Route::Refuse(Failure::StoreFailed {
+                    node: cx.name(),
+                    reason: "its disk is stalled".to_owned(),
+                }),
+                _ => Route::Here,
+            }
+        }
+        _ => Route::Here,
+    }
+}
+
+/// The nodes that could coordinate a request, the best first. `gives_way` puts this node last.
+fn candidates(cx: &Context<'_>, view: View<'_>, (row, verb): (&Row, &Verb), gives_way: bool) -> Vec<NodeId> {
+    let (members, readers, convergent) = (view.members, view.placed(row).readers(), convergent(view, verb));
+    let is_sloppy = |quorums: Convergent| {
+        Settings::of(view.state(), row.bucket(), quorums.into()).is_ok_and(|settings| !settings.strict)
+    };
+    let needs_votes = convergent.is_none() && (is_update(verb) || view.state().is_linearizable(row.bucket()));
+    let may_need_votes = matches!(verb, Verb::Update(update) if copies_value(update));
+    let gives_way = gives_way || (may_need_votes && !view.may_propose(row));
+    let is_fit = |&node: &NodeId| {
+        if node == members.me { !needs_votes || view.may_propose(row) } else { members.is_not_down(node) }
+    };
+    let mut nodes: Vec<NodeId> =
+        if !readers.iter().any(|&owner| members.is_up(owner)) && convergent.is_some_and(is_sloppy) {
+            minting_fallbacks(view, &view.preference_list(row))
+        } else {
+            readers.iter().copied().filter(is_fit).collect()
+        };
+    nodes.sort_by_key(|&node| {
+        (
+            gives_way && node == members.me,
+            !members.is_up(node),
+            !members.is_responsive(cx, node),
+            members.is_draining(node),
+        )
+    });
+    nodes
+}
+
+/// Whether a member may be coordinating writes. Just after this node's start, that includes owners that have yet to connect.
+pub(super) fn is_active(cx: &Context<'_>, view: View<'_>, partition: PartitionId, node: NodeId) -> bool {
+    (view.members.is_responsive(cx, node) && view.version_of(node) > 0)
+        || (view.members.liveness.is_expected(cx, node)
+            && view.state().placed(partition).readers().contains(&node))
+}
+
+pub(super) fn has_majority(cx: &Context<'_>, view: View<'_>, row: &Row) -> bool {
+    let (partition, owners) = (view.partition_of(row), view.placed(row).readers());
+    owners.iter().filter(|&&owner| is_active(cx, view, partition, owner)).count() >= majority_of(owners.len())
+}
+
+/// Whether this node's store is so slow that other owners should take over.
+pub(super) fn is_stalled(cx: &Context<'_>) -> bool {
+    cx.pending
+        .oldest_request()
+        .is_some_and(|since| cx.now.monotonic.since_ms(since) >= cx.config.suspect_after_ms)
+}
