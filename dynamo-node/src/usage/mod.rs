@@ -75,6 +75,8 @@ pub(crate) fn start(
         scan_at: Mutex::new(Instant::now()),
     });
     async move {
+        // Counting and quotas begin with the first report, so it is made as soon as the ring is known.
+        _ = declared.wait_for(Option::is_some).await;
         loop {
             let has_quota =
                 server.usage.report().await.buckets.iter().any(|bucket| bucket.options.quota.is_set());

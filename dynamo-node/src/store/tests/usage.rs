@@ -52,6 +52,31 @@ fn counters_follow_every_operation_and_recover_from_a_stale_corrupt_or_missing_f
     run(true);
 }
 
+#[tokio::test]
+async fn the_first_query_includes_earlier_writes_without_a_file_and_with_a_stale_one() {
+    let (dir, mut script) = (fresh_dir(), Script::new(5));
+    let check = async |fixture: &Fixture| {
+        let first = fixture.store.usage().sum(partitions(), partitions().iter().collect()).await.unwrap();
+        fixture.check_usage();
+        assert!(!first.buckets.is_empty());
+        assert_eq!(first, fixture.usage());
+    };
+    let mut saved = Vec::new();
+    for _ in 0..2 {
+        let mut fixture = open(dir.path(), unlimited()).unwrap();
+        for _ in 0..200 {
+            let op = script.any_op();
+            _ = script.model.run(op.clone());
+            _ = fixture.run_any(op);
+        }
+        check(&fixture).await;
+        drop(fixture);
+        saved.push(fs::read(dir.path().join("USAGE")).unwrap());
+    }
+    fs::write(dir.path().join("USAGE"), &saved[0]).unwrap();
+    check(&open(dir.path(), unlimited()).unwrap()).await;
+}
+
 #[test]
 fn a_recount_takes_only_the_writes_that_its_scan_has_passed() {
     let partition = partitions().of(row("0").token());

@@ -18,6 +18,9 @@ const SAVE_INTERVAL: Duration = Duration::from_mins(1);
 
 const IDLE_INTERVAL: Duration = Duration::from_secs(1);
 
+/// How many pages are recounted without a pause when counting begins, so that a small store's first figures are exact.
+const INITIAL_PAGES: usize = 256;
+
 /// The pause after a page, which keeps a scan to a fifth of one thread.
 fn scan_pause(took: Duration) -> Duration {
     (took * 4).min(IDLE_INTERVAL)
@@ -66,6 +69,8 @@ impl UsageReader {
 
 pub(super) fn work(state: &StoreState, jobs: &Receiver<Job>) {
     let (mut scan_at, mut saved_at, mut saved_root) = (Instant::now(), Instant::now(), None);
+    let mut is_idle = false;
+    state.recount_initial_pages();
     loop {
         match jobs.recv_timeout(scan_at.saturating_duration_since(Instant::now())) {
             Ok(Some(job)) => job(state),
@@ -73,9 +78,11 @@ pub(super) fn work(state: &StoreState, jobs: &Receiver<Job>) {
             Err(RecvTimeoutError::Timeout) => {}
         }
         let began = Instant::now();
-        if began >= scan_at {
+        // A job may have started a recount.
+        if is_idle || began >= scan_at {
             scan_at = began + IDLE_INTERVAL;
-            if state.recount_usage() {
+            is_idle = !state.recount_usage();
+            if !is_idle {
                 (scan_at, saved_root) = (Instant::now() + scan_pause(began.elapsed()), None);
             }
         }
@@ -90,9 +97,14 @@ pub(super) fn work(state: &StoreState, jobs: &Receiver<Job>) {
 }
 
 impl StoreState {
+    fn recount_initial_pages(&self) {
+        _ = (0..INITIAL_PAGES).all(|_| self.recount_usage());
+    }
+
     pub(super) fn sum_usage(&self, partitions: Partitions, wanted: &[PartitionId]) -> PartitionUsage {
         if self.usage(0).partitions != Some(partitions) {
             self.reset_usage(partitions, snapshot::Saved::new());
+            self.recount_initial_pages();
         }
         let mut sum = PartitionUsage::default();
         for partition in wanted {
