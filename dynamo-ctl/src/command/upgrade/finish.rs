@@ -112,11 +112,15 @@ mod tests {
             "{unsaid:?}"
         );
         let dry = stage.run("upgrade finish --dry-run").await;
-        assert!(dry.out.starts_with("would raise the protocol of prod from 1 to 3"), "{dry:?}");
+        let newest = u64::from(Protocol::NEWEST.number());
+        assert!(
+            dry.out.starts_with(&format!("would raise the protocol of prod from 1 to {newest}")),
+            "{dry:?}"
+        );
         assert!(stage.with(|fake| fake.told.is_empty()));
 
         let finished = stage.run("upgrade finish --confirm=prod -o json").await;
-        assert_eq!((finished.code, finished.json()["after"].as_u64()), (0, Some(3)), "{finished:?}");
+        assert_eq!((finished.code, finished.json()["after"].as_u64()), (0, Some(newest)), "{finished:?}");
         let told = stage.with(|fake| std::mem::take(&mut fake.told));
         assert_eq!(told, [Admin::FinishUpgrade(Protocol::NEWEST)]);
     }

@@ -92,11 +92,11 @@ fn the_first_incompatible_row_raises_the_format() {
     kept.declared = Arc::new(declared);
     let ticket = fixture.submit(StoreOp::Keep(Box::new(kept.clone())));
     fixture.synced(ticket);
-    assert!(format().starts_with("dynamo-store 6\n"), "{}", format());
+    assert!(format().starts_with("dynamo-store 7\n"), "{}", format());
     drop(fixture);
 
     // The process was killed between the two: the format is ahead of what is there, or was put right by hand.
-    for line in ["dynamo-store 4", "dynamo-store 5", "dynamo-store 6", "dynamo-\u{0}"] {
+    for line in ["dynamo-store 4", "dynamo-store 5", "dynamo-store 6", "dynamo-store 7", "dynamo-\u{0}"] {
         let rest = format().split_once('\n').unwrap().1.to_owned();
         fs::write(dir.path().join("FORMAT"), format!("{line}\n{rest}")).unwrap();
         let fixture = open(dir.path(), unlimited()).unwrap();
@@ -105,7 +105,7 @@ fn the_first_incompatible_row_raises_the_format() {
             (Recovery::Intact, Some(&kept)),
             "{line}"
         );
-        assert!(format().starts_with("dynamo-store 6\n"), "{}", format());
+        assert!(format().starts_with("dynamo-store 7\n"), "{}", format());
     }
 }
 
