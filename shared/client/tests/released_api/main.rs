@@ -1,13 +1,17 @@
-//! Programs written against release 0.2 keep compiling. Nothing here runs: the check is that it compiles.
+//! Programs written against releases 0.2 and 0.3 keep compiling. Nothing here runs: the check is that it compiles.
 //!
-//! The modules list each public enum, and each struct whose fields are all public, as that release declared it. Adding, removing or
+//! The modules list each public enum, and each struct whose fields are all public, as its release declared it. Adding, removing or
 //! retyping a field or variant breaks the build, and so does `#[non_exhaustive]`. Do not edit a declaration to make it compile: add a
 //! method or a new type to the library instead.
+//!
+//! An `open` type is `#[non_exhaustive]`: it may grow, but keeps what is listed. An `impl` lists method signatures.
 
 /// Stands for a value of exactly this type.
 fn any<T>() -> T {
     unreachable!("this code is only compiled")
 }
+
+fn is<T>(_: &T) {}
 
 /// Constructs a type in every way that its declaration allows, and matches it exhaustively.
 macro_rules! released {
@@ -26,10 +30,28 @@ macro_rules! released {
             })*
         };
     };
+    (open struct $name:ident { $($field:ident: $type:ty),* $(,)? }) => {
+        const _: fn(&mut $name) = |value| {
+            $(value.$field = crate::any::<$type>();)*
+        };
+    };
+    (open enum $name:ident {
+        $($variant:ident $(($($item:ty),*))? $({ $($field:ident: $type:ty),* $(,)? })?),* $(,)?
+    }) => {
+        $(const _: fn() -> $name =
+            || $name::$variant $(($(crate::any::<$item>()),*))? $({ $($field: crate::any::<$type>()),* })?;)*
+    };
+    (impl $name:ident { $(fn $method:ident($($argument:ty),*) $(.$wait:tt)? -> $result:ty;)* }) => {
+        $(const _: fn() = || {
+            drop(async { crate::is::<$result>(&$name::$method($(crate::any::<$argument>()),*) $(.$wait)?) });
+        };)*
+    };
 }
 
 mod client;
+mod client_0_3;
 mod common;
 mod exports;
 mod transport;
 mod wire;
+mod wire_0_3;
