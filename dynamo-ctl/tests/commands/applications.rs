@@ -5,8 +5,12 @@ use std::fs;
 use dynamo_ctl::manual::APPLICATIONS;
 use dynamo_testkit::{Cluster, Lab};
 
-const CLIENTS: &str = "type curl jq redis-cli redis-server && python3 -c 'import redis, openapi_spec_validator' \
+const CLIENTS: &str = "type curl jq redis-cli redis-server redis-benchmark \
+    && python3 -c 'import redis, openapi_spec_validator' \
     && node -e 'require(\"redis\"), require(\"ioredis\")'";
+
+const FRAMEWORKS: &str = "python3 -c 'import django, django_redis, dogpile.cache, flask, flask_caching, \
+    flask_session, limits, redis' && node -e 'require(\"keyv\")'";
 
 pub(crate) fn script(lab: &Lab, cluster: &Cluster, name: &str) {
     let line = format!("python3 -B '{}/tests/applications/{name}.py'", env!("CARGO_MANIFEST_DIR"));
@@ -85,7 +89,7 @@ fn a_redis_cart_is_writable_on_both_sides_of_a_partition() {
 #[test]
 fn frameworks_run_unmodified_while_a_node_is_killed() {
     let lab = Lab::new();
-    if lab.has("python3 -c 'import django' && node -e 'require(\"keyv\")'") {
+    if lab.has(FRAMEWORKS) {
         let cluster = lab.dev(&["--nodes", "3", "--partitions", "16"]);
         for name in ["libraries", "libraries_node_killed", "libraries"] {
             script(&lab, &cluster, name);

@@ -5,7 +5,7 @@ use std::process::{Child, Stdio};
 
 use dynamo_testkit::patience::PATIENCE;
 use dynamo_testkit::{Lab, Output, await_until, disk};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 pub(super) fn ctl(lab: &Lab, code: i32, line: &str) -> Output {
     lab.bash(&format!("set -o pipefail; dynamo-ctl {line}")).expect_code(code)
@@ -16,14 +16,35 @@ pub(super) fn rows(lab: &Lab, code: i32, line: &str) -> Value {
         .take()
 }
 
+/// The records that `export` or `backup cat` prints, in their order.
+pub(super) fn records(lab: &Lab, line: &str) -> Vec<Value> {
+    let printed = ctl(lab, 0, line);
+    let lines = printed.text().lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+    lines.filter(|line| !line["key"].is_null()).collect()
+}
+
+pub(super) fn siblings(record: &Value) -> impl Iterator<Item = &Value> {
+    record["siblings"].as_array().unwrap().iter()
+}
+
+pub(super) fn sorted_lines(values: impl Iterator<Item = Value>) -> String {
+    let mut lines: Vec<_> = values.map(|value| format!("{value}\n")).collect();
+    lines.sort();
+    lines.concat()
+}
+
 /// All keys with their values, and whether those expire.
 fn contents(lab: &Lab) -> String {
-    let filter = "select(.key) | [.bucket, .key, ([.siblings[] | [.value, .expires_ms > 0]] | sort)]";
-    ctl(lab, 0, &format!("export --all-buckets --r 3 | jq -c '{filter}' | sort")).text().to_owned()
+    sorted_lines(records(lab, "export --all-buckets --r 3").iter().map(|record| {
+        let mut values: Vec<_> =
+            siblings(record).map(|one| json!([one["value"], one["expires_ms"].is_number()])).collect();
+        values.sort_by_key(Value::to_string);
+        json!([record["bucket"], record["key"], values])
+    }))
 }
 
 pub(super) fn fill(lab: &Lab) {
-    lab.bash(r#"seq 400 | jq -c '{key: "k\(.)", value: "v\(.)"}' | dynamo-ctl import --w 3"#).expect_code(0);
+    lab.bash(r#"seq 400 | sed 's/.*/{"key":"k&","value":"v&"}/' | dynamo-ctl import --w 3"#).expect_code(0);
 }
 
 /// Starts a backup, and waits for its first checkpoint.
@@ -78,7 +99,7 @@ fn a_cluster_that_is_lost_whole_comes_back_with_other_nodes() {
     ctl(&new, 0, "restore backups --prefix k3");
     ctl(&new, 0, "restore backups");
     assert!(await_until(PATIENCE, || contents(&new) == before), "{}", contents(&new));
-    assert!(ctl(&new, 0, "bucket show carts -o json | jq -c .").text().contains("\"siblings_max\":7"));
+    assert_eq!(ctl(&new, 0, "bucket show carts --jq .siblings_max").text(), "7\n");
 }
 
 #[test]
@@ -127,7 +148,7 @@ fn a_backup_outlasts_a_lost_quorum_and_a_deleted_bucket() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&["--partitions", "16"]);
     ctl(&lab, 0, "put kept v --w 3 && dynamo-ctl bucket set doomed --create");
-    lab.bash(r#"seq 400 | jq -c '{key: "k\(.)", value: "v"}' | dynamo-ctl import -b doomed"#).expect_code(0);
+    lab.bash(r#"seq -f '{"key":"k%g","value":"v"}' 400 | dynamo-ctl import -b doomed"#).expect_code(0);
     let mut backup = start_backup(&lab, "--rate 5/s --concurrency 1 --timeout 2s --retry-for 2m");
     cluster.kill9(2);
     cluster.kill9(3);
@@ -138,7 +159,8 @@ fn a_backup_outlasts_a_lost_quorum_and_a_deleted_bucket() {
     assert!(await_until(PATIENCE, || [0, 4]
         .contains(&lab.bash("dynamo-ctl bucket delete doomed --confirm doomed").code)));
     assert!(backup.wait().unwrap().success());
-    assert_eq!(ctl(&lab, 0, "backup cat backups | jq -r .key.utf8").text(), "kept\n");
+    let saved = records(&lab, "backup cat backups");
+    assert_eq!(saved.iter().map(|record| &record["key"]["utf8"]).collect::<Vec<_>>(), ["kept"]);
 }
 
 #[test]
@@ -149,7 +171,7 @@ fn a_backup_starts_over_on_request_and_works_on_a_network_mount() {
     let mut slow = start_backup(&lab, "--rate 10/s");
     slow.kill().unwrap();
     slow.wait().unwrap();
-    lab.bash(r#"seq 200 | jq -c '{key: "late\(.)", value: "v"}' | dynamo-ctl import --w 3"#).expect_code(0);
+    lab.bash(r#"seq -f '{"key":"late%g","value":"v"}' 200 | dynamo-ctl import --w 3"#).expect_code(0);
     assert_eq!(rows(&lab, 0, "backup create backups --no-resume")[0]["keys"], 600);
 
     fs::write(lab.path().join("mount.c"), include_str!("mount.c")).unwrap();
@@ -196,12 +218,16 @@ fn an_incremental_backup_skips_what_is_unchanged_and_misses_nothing() {
     // Takes a backup, compares it with the cluster, and returns how many keys it read.
     let backup = || -> u32 {
         let said = ctl(&lab, 0, "backup create backups -v").stderr;
-        let filter = "jq -c 'select(.key) | [.bucket, .key, [.siblings[].value]]' | sort";
-        let saved = ctl(&lab, 0, &format!("backup cat backups | {filter}"));
-        assert_eq!(saved.text(), ctl(&lab, 0, &format!("export --all-buckets | {filter}")).text());
+        let [saved, live] = ["backup cat backups", "export --all-buckets"].map(|line| {
+            sorted_lines(records(&lab, line).iter().map(|record| {
+                let values: Vec<_> = siblings(record).map(|one| &one["value"]).collect();
+                json!([record["bucket"], record["key"], values])
+            }))
+        });
+        assert_eq!(saved, live);
         assert_eq!(
             rows(&lab, 0, "backup list backups").as_array().unwrap().last().unwrap()["keys"],
-            saved.text().lines().count()
+            saved.lines().count()
         );
         said.rsplit_once(" from the cluster").unwrap().0.rsplit(' ').nth(1).unwrap().parse().unwrap()
     };

@@ -59,7 +59,7 @@ fn interrupt_once_begun(child: Child, checkpoint: &Path, is_begun: impl Fn(&Valu
         serde_json::from_str(&text).is_ok_and(|far| is_begun(&far))
     });
     assert!(begun, "nothing was done");
-    Command::new("kill").args(["-INT", &child.id().to_string()]).status().unwrap();
+    Command::new("sh").args(["-c", &format!("kill -INT {}", child.id())]).status().unwrap();
     let output = child.wait_with_output().unwrap();
     (output.status.code().unwrap_or(-1), String::from_utf8(output.stderr).unwrap())
 }
@@ -272,7 +272,7 @@ fn a_good_export_stays_until_the_next_is_whole_and_nobody_else_writes_there() {
     assert!(await_until(Duration::from_mins(1), || lab.path().join("backup.partial").exists()), "not begun");
     let refused = expect(&lab, 9, &["export", "--to", to, "--force"]);
     assert!(refused.stderr.contains("another export is writing"), "{refused:?}");
-    Command::new("kill").args(["-INT", &next.id().to_string()]).status().unwrap();
+    lab.shell(&format!("kill -INT {}", next.id())).expect_code(0);
     let next = next.wait_with_output().unwrap();
     assert!(String::from_utf8(next.stderr).unwrap().contains("backup.partial"));
     assert_eq!(fs::read_to_string(&path).unwrap(), whole);

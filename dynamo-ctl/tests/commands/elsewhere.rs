@@ -35,8 +35,11 @@ fn shell(lab: &Lab, line: &str) -> Output {
 }
 
 #[test]
-fn data_comes_in_from_wherever_it_is() {
+fn recipes_import_the_output_of_other_stores() {
     let lab = Lab::new();
+    if !lab.has("type jq") {
+        return;
+    }
     let _cluster = lab.dev(&["--partitions", "16"]);
     let programs = lab.path().join("bin");
     fs::create_dir(&programs).unwrap();
@@ -60,7 +63,12 @@ fn data_comes_in_from_wherever_it_is() {
         assert_eq!(expect(&lab, 0, &["get", &format!("{store}:1")]).text(), "milk");
         assert_eq!(expect(&lab, 0, &["get", &format!("{store}:2")]).text(), "a, \"b\"");
     }
+}
 
+#[test]
+fn csv_files_are_imported_unless_they_are_ambiguous() {
+    let lab = Lab::new();
+    let _cluster = lab.dev(&["--nodes", "1", "--partitions", "16"]);
     // Nobody can tell whether a blank behind each comma is meant to be stored.
     let padded = shell(&lab, r"printf 'key, value\np, milk\n' > padded.csv; dynamo-ctl import padded.csv");
     assert!(
@@ -106,6 +114,9 @@ fn recipes_neither_change_nor_drop_data_silently() {
     run(0, recipe("Cassandra"), concat!("id,body\r\n", r#"C:\\dir,"\\""caf\\u00e9\n\t\xa0""#));
     assert_eq!(expect(&lab, 0, &["get", r"C:\dir"]).text(), "\\\"caf\\u00e9\n\t\u{a0}");
 
+    if !lab.has("type jq") {
+        return;
+    }
     let orders = r#"{"Items": [{"PK": {"N": "7"}, "SK": {"S": "a"}}, {"PK": {"N": "7"}, "SK": {"S": "b"}}]}"#;
     assert!(run(3, recipe("DynamoDB"), orders).stderr.contains("the key is null"));
     let without_sort_key = recipe("DynamoDB").replace(".id", ".PK");
@@ -157,6 +168,9 @@ fn strings_come_from_a_real_redis_with_their_bytes_and_their_lives() {
 #[test]
 fn a_value_that_never_hides_comes_back_through_jq() {
     let lab = Lab::new();
+    if !lab.has("type jq") {
+        return;
+    }
     let _cluster = lab.dev(&["--partitions", "16"]);
     expect(&lab, 0, &["put", "k", "v", "--ttl", "18446744073709551615s"]);
     let back =

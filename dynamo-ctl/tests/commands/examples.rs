@@ -319,6 +319,11 @@ pub(super) fn follow_in_order(lab: Lab, steps: &[Step]) -> String {
     runner.findings.into_inner().unwrap()
 }
 
+/// Whether a command line starts this program, in a pipeline or a quoted command.
+fn runs(line: &str, program: &str) -> bool {
+    line.split(['|', '"']).any(|command| command.split_whitespace().next() == Some(program))
+}
+
 #[test]
 fn every_example_does_what_it_shows() {
     let rules = Rules::load();
@@ -335,14 +340,16 @@ fn every_example_does_what_it_shows() {
     let mut cluster = lab.dev(&["--nodes", "3", "--partitions", "32"]);
     cluster.add(None);
     let runner = Runner { lab, findings: Mutex::default() };
-    let has_jq = runner.lab.has("command -v jq");
+    let missing: Vec<_> =
+        ["jq", "man"].into_iter().filter(|tool| !runner.lab.has(&format!("type {tool}"))).collect();
     for rule in &rules.0 {
         if let What::Setup(line) = &rule.what {
             runner.must("everything", line, PLAIN);
         }
     }
-    let is_run =
-        |(step, plan): &(&Step, Plan<'_>)| !plan.is_skipped && (has_jq || !step.command.contains("jq "));
+    let is_run = |(step, plan): &(&Step, Plan<'_>)| {
+        !plan.is_skipped && !missing.iter().any(|tool| runs(&step.command, tool))
+    };
     let planned = |step| (step, Plan::of(&rules, step));
     follow_the_manual(&runner, manual.iter().map(planned).filter(is_run).collect());
     let findings = runner.findings.lock().unwrap();

@@ -73,8 +73,7 @@ fn prometheus_fills_the_dashboard_and_sees_a_node_die() {
     };
     await_series("count(up == 1) == 2");
     // Many small batches, so that the scraped node coordinates some.
-    lab.bash("seq 200 | jq -c '{key: tostring, value: tostring}' | dynamo-ctl import --concurrency 4")
-        .expect_code(0);
+    lab.bash(r#"seq -f '{"key":"%g","value":"v"}' 200 | dynamo-ctl import --concurrency 4"#).expect_code(0);
     cluster.kill9(3);
     await_series(r#"ALERTS{alertname="DynamoDown",node="node-3"}"#);
     await_series("job_op:dynamo_operation_duration_seconds:p99_rate5m");

@@ -5,7 +5,7 @@ use std::fs;
 use dynamo_testkit::{Lab, disk};
 use serde_json::{Value, json};
 
-use super::backup::{ctl, fill, rows};
+use super::backup::{ctl, fill, records, rows, siblings, sorted_lines};
 
 fn run(lab: &Lab, lines: &[&str]) {
     lines.iter().for_each(|line| _ = ctl(lab, 0, line));
@@ -13,14 +13,21 @@ fn run(lab: &Lab, lines: &[&str]) {
 
 /// The keys of a bucket with their siblings, in order and with their timestamps.
 fn versions(lab: &Lab, bucket: &str) -> String {
-    let filter = "select(.key) | [.key, (.siblings[] | del(.written_by))]";
-    ctl(lab, 0, &format!("export -b {bucket} --r 3 | jq -c '{filter}' | sort")).text().to_owned()
+    sorted_lines(records(lab, &format!("export -b {bucket} --r 3")).into_iter().map(|mut record| {
+        for sibling in record["siblings"].as_array_mut().unwrap() {
+            sibling.as_object_mut().unwrap().remove("written_by");
+        }
+        json!([record["key"], record["siblings"]])
+    }))
 }
 
 /// The values of a bucket, sorted; `-` is a deletion.
 fn values(lab: &Lab, bucket: &str) -> String {
-    let filter = r#"[.[].siblings[]? | .value.utf8 // "-"] | sort | join(" ")"#;
-    ctl(lab, 0, &format!("export -b {bucket} --r 3 | jq -js '{filter}'")).text().to_owned()
+    let records = records(lab, &format!("export -b {bucket} --r 3"));
+    let mut values: Vec<_> =
+        records.iter().flat_map(siblings).map(|one| one["value"]["utf8"].as_str().unwrap_or("-")).collect();
+    values.sort_unstable();
+    values.join(" ")
 }
 
 #[test]
@@ -30,7 +37,9 @@ fn concurrent_writes_win_against_restore_and_import() {
     fill(&lab);
     ctl(&lab, 0, "backup create b");
     for value in ["new", "old"] {
-        ctl(&lab, 0, &format!(r#"backup cat b | jq -c '{{key, value: "{value}"}}' > {value}"#));
+        let line = |record: &Value| json!({ "key": record["key"], "value": value }).to_string() + "\n";
+        let lines: String = records(&lab, "backup cat b").iter().map(line).collect();
+        fs::write(lab.path().join(value), lines).unwrap();
     }
     for (bucket, load) in [("one", "restore b -b default --into"), ("two", "import old --if-absent -b")] {
         ctl(&lab, 0, &format!("bucket set {bucket} --create --conflicts lww"));
@@ -69,7 +78,7 @@ fn the_same_siblings_come_back_whatever_the_settings_have_become() {
     assert_eq!(values(&lab, "default"), "- 0123456789 a b c second");
     let limits = |bucket: &str| {
         let filter = "[.value_bytes_max, .siblings_max]";
-        ctl(&lab, 0, &format!("bucket show {bucket} -o json | jq -c '{filter}'")).text().to_owned()
+        ctl(&lab, 0, &format!("bucket show {bucket} --jq '{filter}'")).text().to_owned()
     };
     for (copy, setting) in
         [("few", "--siblings-max 2"), ("short", "--value-max 8"), ("lww", "--conflicts lww")]

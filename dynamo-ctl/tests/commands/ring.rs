@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 
 use dynamo_testkit::{Cluster, Lab, Output, await_until, patience::PATIENCE};
 use serde_json::Value;
@@ -38,7 +38,7 @@ fn with_a_node_that_waits(lab: &Lab) -> Cluster {
 }
 
 /// Commits, with consent. On a busy machine a node may miss an answer, and be in the way for a moment: then once more.
-fn commit_with(lab: &Lab, arguments: &[&str]) -> Output {
+pub(crate) fn commit_with(lab: &Lab, arguments: &[&str]) -> Output {
     let line = [&["plan", "commit", "--yes"], arguments].concat();
     let mut output = None;
     await_until(PATIENCE, || {
@@ -214,7 +214,8 @@ impl Waiting {
 fn a_slow_ring_change_names_what_limits_it() {
     let lab = Lab::new();
     let _cluster = with_a_node_that_waits(&lab);
-    lab.bash("seq 400 | jq -c '{key: tostring, value: (tostring * 50)}' | dynamo-ctl import").expect_code(0);
+    let rows: Vec<_> = (1..=400).map(|key| format!("{key},{}\n", key.to_string().repeat(50))).collect();
+    lab.ctl_with_stdin(&["import"], format!("key,value\n{}", rows.concat()).as_bytes()).expect_code(0);
     expect(&lab, 0, &["transfer", "pause"]);
     expect(&lab, 0, &["node", "join", "node-4"]);
     assert!(free_plan(&lab)["time_ms"].is_null(), "as in earlier releases");
@@ -248,8 +249,7 @@ fn whoever_watches_may_go_and_whoever_is_asked_may_die_and_the_operation_goes_on
     assert!(late.stderr.contains("transfers are paused"), "{late:?}");
     for (signal, wanted) in [("-INT", 130), ("-TERM", 143)] {
         let waiting = Waiting::start(&lab, &operation);
-        let told = Command::new("kill").args([signal, &waiting.child.id().to_string()]).status().unwrap();
-        assert!(told.success());
+        lab.shell(&format!("kill {signal} {}", waiting.child.id())).expect_code(0);
         let (code, said) = waiting.finish();
         assert_eq!(code, wanted, "{said}");
         assert!(said.contains(&format!("follow it with `dynamo-ctl op wait {operation}`")), "{said}");

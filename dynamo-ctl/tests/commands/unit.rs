@@ -147,5 +147,10 @@ fn a_node_tells_systemd_how_it_is_and_logs_in_json() {
     assert!(await_until(PATIENCE, || !dynamo_testkit::is_alive(started.text().trim().parse().unwrap())));
     fs::remove_file(cluster.node(1).join("node.key")).unwrap();
     lab.bash(&format!("dynamo-node run --config '{}' 2>>log", config.display())).expect_code(2);
-    lab.shell("cat log && jq -es 'length > 2 and all(.level and .timestamp)' log").expect_code(0);
+    let log = fs::read_to_string(lab.path().join("log")).unwrap();
+    assert!(log.lines().count() > 2, "{log}");
+    for line in log.lines() {
+        let entry: serde_json::Value = serde_json::from_str(line).expect(line);
+        assert!(entry["level"].is_string() && entry["timestamp"].is_string(), "{line}");
+    }
 }

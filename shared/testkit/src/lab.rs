@@ -2,7 +2,7 @@
 //! in it is killed with it, also when the test panics, also what a killed program left behind.
 
 use std::env;
-use std::ffi::OsStr;
+use std::ffi::{OsStr, OsString};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -13,6 +13,7 @@ use tempfile::TempDir;
 
 use crate::binaries;
 use crate::cluster::Cluster;
+use crate::optional_tools::{OptionalTools, programs_in};
 use crate::output::{Output, run};
 use crate::patience::{PATIENCE, await_until};
 use crate::prerequisite::skip;
@@ -110,11 +111,8 @@ impl Lab {
             .filter_map(|name| binaries::path(name).parent().map(Path::to_owned))
             .take(1)
             .collect();
-        let known = env::var_os("PATH").unwrap_or_default();
-        let path = env::join_paths(
-            [self.path().join("bin")].into_iter().chain(programs).chain(env::split_paths(&known)),
-        )
-        .expect("no path of ours has a colon in it");
+        let path =
+            joined([vec![self.path().join("bin")], programs, self.home.tools.search_path("PATH")].concat());
         let mut command = self.home.prepared(Command::new("bash"));
         command.args(["-c", line]).current_dir(folder).env("PATH", path).envs(settings.iter().copied());
         run(command, b"")
@@ -125,14 +123,26 @@ impl Lab {
         self.shell_in(self.path(), line, &[])
     }
 
-    /// Whether the programs of others that a test needs are installed: `probe` is a line of the shell that says so. Where they are
-    /// not, the test is left out with a word; `DYNAMO_TOOLS_ARE_INSTALLED=1` makes that a failure.
+    /// Whether optional tools are installed, according to the shell command `probe`. If not, it reports a skip.
+    ///
+    /// Optional programs and Python packages work in this lab only after a probe has named them.
     pub fn has(&self, probe: &str) -> bool {
+        self.home.tools.declare(probe);
         let probed = self.shell(probe);
-        if probed.code != 0 {
-            skip(&format!("`{probe}` fails; .ci/run installs what it needs\n{}", probed.stderr));
+        if probed.code == 0 {
+            return true;
         }
-        probed.code == 0
+        let is_missing =
+            |program: &&str| self.shell(&format!("PATH=$PATH:/usr/sbin; type {program}")).code != 0;
+        let missing: Vec<_> = programs_in(probe).filter(is_missing).collect();
+        // Python and Node.js name a missing package in such a line.
+        let reason = match probed.stderr.lines().find(|line| line.contains("Error: ")) {
+            _ if !missing.is_empty() => format!("{} not found", missing.join(", ")),
+            Some(error) => error.to_owned(),
+            None => format!("`{probe}` failed"),
+        };
+        skip(&format!("{reason}; see .ci/install"));
+        false
     }
 
     /// Starts `dynamo-node dev` on free ports with these further arguments, and waits until it says that it is ready.
@@ -147,6 +157,7 @@ pub(crate) struct Home {
     path: PathBuf,
     /// Where programs are that take the place of this workspace's.
     installed: Mutex<Option<PathBuf>>,
+    tools: OptionalTools,
     /// Removes the folder; behind the path, which has no symbolic links in it.
     _folder: TempDir,
 }
@@ -170,7 +181,8 @@ impl Home {
         let folder =
             tempfile::Builder::new().prefix("dynamo-lab-").tempdir_in(parent).expect("a temporary folder");
         let path = fs::canonicalize(folder.path()).expect("it was just made");
-        let home = Self { path, installed: Mutex::default(), _folder: folder };
+        let home =
+            Self { path, installed: Mutex::default(), tools: OptionalTools::hide(parent), _folder: folder };
         for place in ["config", "state", "cache", "data"] {
             fs::create_dir(home.place(place)).expect("the folder is empty");
         }
@@ -206,6 +218,7 @@ impl Home {
             .env("XDG_STATE_HOME", self.place("state"))
             .env("XDG_CACHE_HOME", self.place("cache"))
             .env("XDG_DATA_HOME", self.place("data"))
+            .envs(["PATH", "PYTHONPATH"].map(|variable| (variable, joined(self.tools.search_path(variable)))))
             .env(MARK, &self.path);
         command
     }
@@ -222,6 +235,10 @@ impl Drop for Home {
             left.is_empty()
         });
     }
+}
+
+fn joined(directories: Vec<PathBuf>) -> OsString {
+    env::join_paths(directories).expect("no path of ours has a colon in it")
 }
 
 /// Whether a variable would change what the programs do.

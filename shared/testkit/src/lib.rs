@@ -14,7 +14,8 @@
 //! | [`patience`] | waiting for a condition; the only place that pauses |
 //!
 //! Behind them: `addition` (one more node for a cluster that runs), `binaries` (finds the programs, and builds them where
-//! they are missing or old) and `process` (signals, and what `/proc` tells of processes; the tests run on Linux).
+//! they are missing or old), `optional_tools` (hides what a test has not declared) and `process`
+//! (signals, and what `/proc` tells of processes; the tests run on Linux).
 //!
 //! Deliberately absent: everything about the protocol. What is known here of the programs is their command lines, the
 //! `ready` line of `dev`, the files it documents, and where a store keeps its records.
@@ -28,6 +29,7 @@ pub mod damage;
 pub mod disk;
 pub mod handout;
 pub mod lab;
+mod optional_tools;
 pub mod output;
 pub mod patience;
 pub mod prerequisite;
