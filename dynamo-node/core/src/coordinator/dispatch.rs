@@ -32,6 +32,10 @@ impl Coordinator {
     ) {
         request.sent_once.drain(..).for_each(|earlier| self.twinless.was_sent_once(earlier));
         if let Some(row) = update::row_of(view, caller, &request.verb) {
+            // A put ends as the plain write that it began as, although its bucket has become linearizable.
+            if self.order.awaits(&row, request.id) {
+                return self.start(cx, view, caller, request, false, Some(row));
+            }
             return self.propose(cx, view, caller, (row, request), intake);
         }
         if let Some(row) = order::row_of_put(cx, view, &request) {

@@ -305,6 +305,7 @@ impl Coordinator {
         for op in self.names(|_| true) {
             self.happen(cx, view, op, Event::Moved);
         }
+        self.hand_over_all(cx, view);
     }
 
     /// Operations of deleted buckets are over, those that only repair or keep hints too: whatever they have written goes.

@@ -7,7 +7,7 @@
 //! restart, it may reach only a stale replica. Nor does raising W affect earlier writes.
 
 use shared::id::{BucketId, NodeId};
-use shared::map::Bucket;
+use shared::map::{Bucket, ConflictPolicy};
 use shared::quorum::{NotAQuorum, Quorum};
 
 use super::ClusterState;
@@ -87,6 +87,14 @@ impl ClusterState {
         self.has_write_order()
             && self.is_convergent(bucket)
             && self.buckets.get(&bucket).is_some_and(overlaps)
+    }
+
+    /// Whether a linearizable bucket may have been last-writer-wins before, and so have had plain writes.
+    pub(crate) fn is_converted(&self, bucket: BucketId) -> bool {
+        let was_lww = |bucket: &Bucket| bucket.conflict_policy == ConflictPolicy::Lww;
+        self.has_write_order()
+            && self.is_linearizable(bucket)
+            && self.buckets.get(&bucket).is_some_and(was_lww)
     }
 
     /// A majority at the cluster's replication factor.

@@ -140,11 +140,29 @@ fn a_put_succeeds_behind_an_update_that_has_no_majority() {
 fn writes_go_on_when_the_coordinator_dies_or_claims_are_lost() {
     let (mut fixture, [a, b, c, d]) = cluster();
     fixture.put(a, KEY, "1");
+    fixture.pass(50);
     fixture.stop(a);
     fixture.is_lost = |body| matches!(body, Body::Turn(_));
     fixture.put(c, KEY, "2");
     assert_eq!(execute(&mut fixture, d, INCR), Output::Integer(3));
     assert_eq!(fixture.get(b, KEY), ["3"]);
+}
+
+#[test]
+fn a_delete_that_reaches_a_thawed_coordinator_erases_no_later_write() {
+    let (mut fixture, [a, b, ..]) = cluster();
+    execute(&mut fixture, b, Operation::Delete);
+    let mut late =
+        fixture.heard.iter().rfind(|heard| matches!(heard.body, Body::Forward { .. })).unwrap().clone();
+    if let Body::Forward { op, .. } = &mut late.body {
+        // Under another id it is no duplicate.
+        op.life ^= 1;
+    }
+    fixture.pass(5_000);
+    fixture.put(b, KEY, "later");
+    fixture.say(late);
+    fixture.pass(100);
+    assert_eq!(fixture.get(a, KEY), ["later"]);
 }
 
 #[test]

@@ -32,6 +32,8 @@ struct Claim {
     ticket: u64,
     began: Instant,
     resend_at: Instant,
+    /// The newest cluster metadata that a granting node had. Its writes may depend on that.
+    version: u64,
 }
 
 impl Grants {
@@ -55,7 +57,7 @@ impl Grants {
             // The time keeps the tickets of different incarnations apart.
             self.highest_ticket = self.highest_ticket.saturating_add(1).max(cx.cluster_time.0);
             let now = cx.now.monotonic;
-            self.own = Some(Claim { ticket: self.highest_ticket, began: now, resend_at: now });
+            self.own = Some(Claim { ticket: self.highest_ticket, began: now, resend_at: now, version: 0 });
         }
     }
 
@@ -65,10 +67,16 @@ impl Grants {
         *latest = ticket.max(*latest);
     }
 
-    pub(super) fn granted_by(&mut self, node: NodeId, ticket: u64) {
-        if self.own.is_some_and(|own| own.ticket == ticket) {
+    pub(super) fn granted_by(&mut self, view: View<'_>, node: NodeId, ticket: u64) {
+        if let Some(own) = self.own.as_mut().filter(|own| own.ticket == ticket) {
+            own.version = own.version.max(view.version_of(node));
             self.received.insert(node, Instant(u64::MAX));
         }
+    }
+
+    /// Whether this node's own claim has timed out.
+    pub(super) fn is_overdue(&self, cx: &Context<'_>) -> bool {
+        self.own.is_some_and(|own| cx.now.monotonic.since_ms(own.began) >= cx.config.retry_after_ms)
     }
 
     /// Whether another node's claim precedes this node's own.
@@ -94,7 +102,7 @@ impl Grants {
         let Some(own) = self.own.filter(|_| !self.is_wanted(cx.me.node)) else { return false };
         let (now, missing) = (cx.now.monotonic, self.missing(cx, view).collect::<Vec<_>>());
         let waited_ms = now.since_ms(own.began);
-        if missing.is_empty() || waited_ms >= cx.config.retry_after_ms {
+        if (missing.is_empty() && view.state().version >= own.version) || self.is_overdue(cx) {
             // A member that answers probes but no claims must not delay every write.
             self.received
                 .extend(missing.into_iter().map(|node| (node, now.plus_ms(cx.config.down_after_ms))));

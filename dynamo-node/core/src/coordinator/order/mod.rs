@@ -58,6 +58,11 @@ impl Order {
         self.keys.is_empty()
     }
 
+    /// Whether the key's turn is kept for the second round of this put.
+    pub(super) fn awaits(&self, row: &Row, put: RequestId) -> bool {
+        self.keys.get(row).is_some_and(|key| key.outranked.iter().any(|(id, _)| *id == put))
+    }
+
     pub(super) fn put_started(&mut self, row: Row) {
         self.keys.entry(row).or_default().running_puts += 1;
     }
@@ -81,7 +86,7 @@ impl Order {
     }
 
     fn may_coordinate(&mut self, cx: &Context<'_>, view: View<'_>, row: &Row) -> bool {
-        !view.state().is_ordered(row.bucket())
+        !needs_grants(view, row)
             || cx.config.flaws.skips_handover
             || self.grants_of(view.partition_of(row)).is_held(cx, view)
     }
@@ -89,6 +94,11 @@ impl Order {
     fn poll_soon(&mut self, cx: &Context<'_>) {
         self.poll_at.get_or_insert(cx.now.monotonic.plus_ms(POLL_MS));
     }
+}
+
+/// In a converted bucket, the grants exclude plain writes by members that have yet to learn of the conversion.
+fn needs_grants(view: View<'_>, row: &Row) -> bool {
+    view.state().is_ordered(row.bucket()) || view.state().is_converted(row.bucket())
 }
 
 fn rows_in<'a, T>(
@@ -107,11 +117,10 @@ impl Coordinator {
             (update.reservation, update.operations.is_empty() && update.returns_contents)
         });
         let kind = reservation.filter(|_| is_read).map_or(Kind::Update, Kind::Reserve);
-        // The commit of a script, or the second round of a put whose bucket has just become linearizable.
-        let has_turn = self.order.keys.get_mut(&row).is_some_and(|key| {
-            key.reservation.take_if(|(number, _)| Some(*number) == reservation).is_some()
-                || key.complete(waiter.named.id)
-        });
+        let has_turn =
+            self.order.keys.get_mut(&row).is_some_and(|key| {
+                key.reservation.take_if(|(number, _)| Some(*number) == reservation).is_some()
+            });
         if has_turn {
             self.order.changed.push(row.clone());
         }
@@ -182,7 +191,9 @@ impl Coordinator {
         let has_updates = self.updates.turn_of(row).is_some();
         let Some(key) = self.order.keys.get_mut(row) else { return };
         let next = key.waiting.front().map(|next| next.kind);
-        let Some(kind) = next.filter(|&kind| key.admits(kind, has_updates)) else { return };
+        let is_linearizable = view.state().is_linearizable(row.bucket());
+        let runs_as = |kind| if kind == Kind::Put && is_linearizable { Kind::Update } else { kind };
+        let Some(kind) = next.filter(|&kind| key.admits(runs_as(kind), has_updates)) else { return };
         if let Kind::Reserve(number) = kind {
             key.reservation = Some((number, cx.now.monotonic));
         }
@@ -193,6 +204,8 @@ impl Coordinator {
     fn start_queued(&mut self, cx: &mut Context<'_>, view: View<'_>, row: &Row, batch: VecDeque<Queued>) {
         self.order.waiting -= batch.len();
         self.order.changed.push(row.clone());
+        // The bucket may have been converted while they waited.
+        let is_linearizable = view.state().is_linearizable(row.bucket());
         let mut updates = VecDeque::new();
         for queued in batch {
             let left_ms = queued.deadline.since_ms(cx.now.monotonic);
@@ -200,9 +213,19 @@ impl Coordinator {
                 _ if left_ms == 0 => refuse(cx, view, queued.caller()),
                 Write::Put(caller, mut request) => {
                     request.timeout_ms = u32::try_from(left_ms).unwrap_or(u32::MAX);
-                    self.start(cx, view, caller, *request, false, Some(row.clone()));
+                    if is_linearizable {
+                        match Waiter::new(cx, view, caller, row, *request) {
+                            Ok(waiter) => updates.push_back(waiter),
+                            Err(failure) => cx.answer(caller, view.state().version, Err(failure)),
+                        }
+                    } else {
+                        self.start(cx, view, caller, *request, false, Some(row.clone()));
+                    }
                 }
-                Write::Update(waiter) => updates.push_back(*waiter),
+                Write::Update(mut waiter) => {
+                    waiter.is_convergent &= !is_linearizable;
+                    updates.push_back(*waiter);
+                }
             }
         }
         self.enqueue(cx, view, row.clone(), updates);
@@ -212,7 +235,7 @@ impl Coordinator {
         let partition = view.state().partitions.of(turn.token());
         match turn {
             Turn::Claim { ticket, .. } => self.order.grants_of(partition).claimed_by(from, ticket),
-            Turn::Grant { ticket, .. } => self.order.grants_of(partition).granted_by(from, ticket),
+            Turn::Grant { ticket, .. } => self.order.grants_of(partition).granted_by(view, from, ticket),
             Turn::Completed { row, put } => {
                 if self.order.keys.get_mut(&row).is_some_and(|key| key.complete(put)) {
                     self.order.changed.push(row);
@@ -222,10 +245,17 @@ impl Coordinator {
         self.hand_over(cx, view, partition);
     }
 
+    pub(super) fn hand_over_all(&mut self, cx: &mut Context<'_>, view: View<'_>) {
+        for partition in self.order.contested.clone() {
+            self.hand_over(cx, view, partition);
+        }
+    }
+
     /// Advances the claims on a partition. One that succeeds gives each key a turn, however many others are waiting.
     fn hand_over(&mut self, cx: &mut Context<'_>, view: View<'_>, partition: PartitionId) {
-        if self.order.grants_of(partition).is_wanted(cx.me.node)
-            && (is_stalled(cx) || !self.is_writing(cx, view, partition))
+        let grants = self.order.grants_of(partition);
+        if grants.is_wanted(cx.me.node)
+            && (grants.is_overdue(cx) || is_stalled(cx) || !self.is_writing(cx, view, partition))
         {
             self.order.grants_of(partition).grant(cx, view);
         }
@@ -244,7 +274,7 @@ impl Coordinator {
 
     /// Whether the next coordinator could miss a write of this one.
     fn is_writing(&self, cx: &Context<'_>, view: View<'_>, partition: PartitionId) -> bool {
-        let counts = |row: &Row| view.partition_of(row) == partition && view.state().is_ordered(row.bucket());
+        let counts = |row: &Row| view.partition_of(row) == partition && needs_grants(view, row);
         rows_in(&self.order.keys, view, partition).any(|(_, key)| key.has_puts())
             || rows_in(&self.updates.turns, view, partition).any(|(row, _)| counts(row))
             || self.operations.iter().any(|(_, entry)| {
@@ -258,9 +288,7 @@ impl Coordinator {
         if self.order.poll_at.take_if(|at| *at <= now).is_none() {
             return;
         }
-        for partition in self.order.contested.clone() {
-            self.hand_over(cx, view, partition);
-        }
+        self.hand_over_all(cx, view);
         let mut overdue = Vec::new();
         for (row, key) in self.order.keys.iter_mut().filter(|(_, key)| key.needs_polling()) {
             // A script's read and its commit take up to so many round trips between sites.

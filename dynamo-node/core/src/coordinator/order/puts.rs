@@ -44,7 +44,7 @@ impl Coordinator {
             return refuse(cx, view, caller);
         }
         let deadline = deadline_of(cx, &request);
-        match route(cx, view, caller, (&row, &request.verb), intake) {
+        match route(cx, view, caller, (&row, &request), intake) {
             Route::Here => {}
             Route::Refuse(failure) => return cx.answer(caller, view.state().version, Err(failure)),
             Route::Forward(owners) => {

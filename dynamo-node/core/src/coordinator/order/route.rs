@@ -3,7 +3,7 @@
 use shared::error::Failure;
 use shared::id::NodeId;
 use shared::token::PartitionId;
-use shared::wire::rpc::Verb;
+use shared::wire::rpc::{Request, Verb};
 use shared::wire::update::Convergent;
 
 use crate::context::{Caller, Context};
@@ -11,6 +11,7 @@ use crate::coordinator::Intake;
 use crate::coordinator::forward::minting_fallbacks;
 use crate::coordinator::settings::Settings;
 use crate::coordinator::update::{convergent, copies_value, is_update};
+use crate::record::STAMP_AGE_MAX_MS;
 use crate::ring::phase::majority_of;
 use crate::row::Row;
 use crate::view::View;
@@ -29,28 +30,34 @@ pub(in crate::coordinator) fn route(
     cx: &Context<'_>,
     view: View<'_>,
     caller: Caller,
-    (row, verb): (&Row, &Verb),
+    (row, request): (&Row, &Request),
     intake: Intake,
 ) -> Route {
-    let (me, state) = (cx.me.node, view.state());
+    let (me, state, verb) = (cx.me.node, view.state(), &request.verb);
     let gives_way = is_stalled(cx) && state.is_ordered(row.bucket());
     match caller {
         Caller::Client(_) if state.has_consensus() && state.buckets.contains_key(&row.bucket()) => {
             let nodes = candidates(cx, view, (row, verb), gives_way || intake == Intake::Relayed);
             if nodes.first().is_some_and(|&first| first != me) { Route::Forward(nodes) } else { Route::Here }
         }
-        // Only the first owner refuses, so that writes go on if every disk is slow.
-        Caller::Node(from, _) if gives_way && from != me => {
+        Caller::Node(from, _) if from != me && (gives_way || is_abandoned(cx, request)) => {
+            // Only the first owner refuses, so that writes go on if every disk is slow or the sender's clock is wrong.
             match candidates(cx, view, (row, verb), false).as_slice() {
                 [first, _, ..] if *first == me => Route::Refuse(Failure::StoreFailed {
                     node: cx.name(),
-                    reason: "its disk is stalled".to_owned(),
+                    reason: "it is stalled".to_owned(),
                 }),
                 _ => Route::Here,
             }
         }
         _ => Route::Here,
     }
+}
+
+/// Whether a DEL or the like is older than its gateway's timeout, as after this node was frozen. It would erase later writes.
+fn is_abandoned(cx: &Context<'_>, request: &Request) -> bool {
+    matches!(&request.verb, Verb::Update(update) if update.allows_resets)
+        && cx.cluster_time.0.saturating_sub(request.sent_ms) >= STAMP_AGE_MAX_MS
 }
 
 /// The nodes that could coordinate a request, the best first. `gives_way` puts this node last.
@@ -71,12 +78,15 @@ fn candidates(cx: &Context<'_>, view: View<'_>, (row, verb): (&Row, &Verb), give
         } else {
             readers.iter().copied().filter(is_fit).collect()
         };
+    // An owner that loses a moving partition could not finish its consensus rounds after the handover.
+    let next = view.placed(row).next.filter(|_| view.state().has_write_order());
     nodes.sort_by_key(|&node| {
         (
             gives_way && node == members.me,
             !members.is_up(node),
             !members.is_responsive(cx, node),
             members.is_draining(node),
+            next.is_some_and(|next| !next.contains(&node)),
         )
     });
     nodes

@@ -170,10 +170,7 @@ impl<'a> Draft<'a> {
 
     /// In a bucket that was made linearizable, an earlier plain write may still arrive. It must not become a sibling.
     fn exclude_plain_writes(&mut self, author: Author) {
-        let (state, bucket) = (self.view.state(), self.row.bucket());
-        let was_lww =
-            state.buckets.get(&bucket).is_some_and(|bucket| bucket.conflict_policy == ConflictPolicy::Lww);
-        if was_lww && state.is_linearizable(bucket) {
+        if self.view.state().is_converted(self.row.bucket()) {
             let stamp = Stamp::mint(author.wall, self.record.lww_stamp());
             self.record.reset_to((stamp, author.dot));
         }

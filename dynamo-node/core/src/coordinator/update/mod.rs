@@ -132,7 +132,7 @@ impl Coordinator {
         if self.operations.len().max(self.updates.waiting) >= cx.config.shard_operations_max() {
             return refuse(cx, view, caller);
         }
-        match route(cx, view, caller, (&row, &request.verb), intake) {
+        match route(cx, view, caller, (&row, &request), intake) {
             Route::Here => {}
             Route::Forward(owners) => return self.forward_to(cx, view, caller, (row, request), owners),
             Route::Refuse(failure) => return cx.answer(caller, view.state().version, Err(failure)),

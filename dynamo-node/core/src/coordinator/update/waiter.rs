@@ -42,14 +42,14 @@ pub(super) struct Evaluated {
 #[derive(Debug)]
 pub(in crate::coordinator) struct Waiter {
     pub(in crate::coordinator) caller: Caller,
-    pub(in crate::coordinator) named: Named,
+    pub(super) named: Named,
     pub(super) task: Task,
     pub(super) settings: Settings,
     pub(in crate::coordinator) deadline: Instant,
     /// The proposals that contain it. Another proposer may complete any of them.
     pub(super) attempts: Vec<(Ballot, Evaluated)>,
     /// Whether it runs without consensus.
-    pub(super) is_convergent: bool,
+    pub(in crate::coordinator) is_convergent: bool,
     /// Its place in the convergent batch that the store is applying, and then its result.
     pub(super) slot: Option<usize>,
     pub(super) applied: Option<Evaluated>,
@@ -79,7 +79,7 @@ pub(in crate::coordinator) fn copies_value(update: &Update) -> bool {
 
 impl Waiter {
     /// Checks a request.
-    pub(super) fn new(
+    pub(in crate::coordinator) fn new(
         cx: &mut Context<'_>,
         view: View<'_>,
         caller: Caller,

@@ -56,6 +56,8 @@ fn a_later_write_wins_through_an_owner_that_missed_the_earlier_one() {
     for (ahead_ms, rounds) in [(0, 1), (20, 2), (14_000, 2), (HOUR_MS, 2)] {
         let mut fixture = of_clicks(3);
         fixture.split(1, 3);
+        // Otherwise the first write waits for the failover, which outlasts the smallest skew.
+        fixture.pass(1_000);
         run(&mut fixture, 1, set("old"), ahead_ms);
         assert!(fixture.object(3, "page").is_none());
         assert_eq!(run(&mut fixture, 3, set("new"), 0).len(), rounds);
