@@ -140,7 +140,7 @@ impl Members {
         let asked = self.administrator(app).await?.command(&self.order, command).await;
         let shows = match command {
             Command::SetBucket { .. } => "`dynamo-ctl bucket list`",
-            Command::SetToken { .. } => "`dynamo-ctl token list`",
+            Command::SetToken { .. } | Command::IssueToken(_) => "`dynamo-ctl token list`",
             _ => "`dynamo-ctl cluster show`",
         };
         asked.map_err(|error| change_failed(error, shows))

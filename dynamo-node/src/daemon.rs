@@ -41,6 +41,9 @@ use crate::vitals::{Monitor, machine};
 /// For so long answers that are on their way are let out before the connections are closed.
 const LINGER: Duration = Duration::from_millis(100);
 
+/// The time for peers to learn of a drain and stop forwarding updates, whose outcome would otherwise be unknown.
+const DRAIN_MIN: Duration = Duration::from_millis(100);
+
 /// How long the other ends' confirmation is awaited that they know of the end.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -250,13 +253,15 @@ impl Daemon {
         }
         tracing::info!(
             name = %me.name, %node, cluster = %me.cluster, listen = %endpoint.local_addr(), advertise = %address,
-            zone = %me.zone, boot = %opened.durable.boot, recovery = ?opened.durable.recovery,
+            zone = %me.zone, boot = %opened.durable.boot, recovery = %opened.outcome(),
+            corruptions = opened.store.integrity().corruptions,
             "node {} is ready", me.name,
         );
         let (shown, watched) = watch::channel(identity.clone());
         tokio::spawn(certificate::watch(watched, Clock::system()));
         let audit = open_audit(&config, &opened).await?;
         let server = Arc::new(ServerContext::new(node, identity.name.clone(), dispatcher, audit.auditor()));
+        server.lifecycle.watch_outdated(opened.store.outdated_flag());
         crate::info::process::prepare();
         server.info.backups.load(&config.data_dir);
         let live = LiveConfig::new(&config, &server);
@@ -345,8 +350,8 @@ impl Daemon {
     /// Stops in order: fails readiness, drains, closes the gateway, finishes the other requests within five seconds, and closes the store.
     pub async fn stop(mut self) -> Result<(), Fault> {
         self.server.lifecycle.begin_stop();
-        if !self.drain.is_zero() && self.server.dispatcher.done.send(NodeEvent::Drain).is_ok() {
-            tokio::time::sleep(self.drain).await;
+        if self.server.dispatcher.done.send(NodeEvent::Drain).is_ok() {
+            tokio::time::sleep(self.drain.max(DRAIN_MIN)).await;
         }
         self.gateway.stop().await;
         self.server.is_stopping.store(true, Relaxed);

@@ -1,7 +1,8 @@
 //! Liveness, readiness and the shutdown signal. The runtime and the daemon write them; health checks, systemd and the gateway read them.
 
 use std::collections::BTreeSet;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use dynamo_core::state::ClusterState;
@@ -23,6 +24,8 @@ pub(crate) enum Unready {
     Waiting,
     #[error("no longer a cluster member")]
     Left,
+    #[error("its data files are missing, so its cluster metadata is outdated")]
+    Outdated,
     #[error("draining")]
     Draining,
     #[error("cannot reach a quorum for {without} of {total} partitions")]
@@ -40,6 +43,7 @@ pub(crate) enum Unready {
 pub(crate) struct Lifecycle {
     state: Mutex<State>,
     closing: watch::Sender<bool>,
+    is_outdated: OnceLock<Arc<AtomicBool>>,
 }
 
 #[derive(Debug)]
@@ -65,7 +69,7 @@ impl Lifecycle {
             cluster: Some(Unready::Waiting),
             replica: Some(Unready::Starting),
         };
-        Self { state: Mutex::new(state), closing: watch::Sender::new(false) }
+        Self { state: Mutex::new(state), closing: watch::Sender::new(false), is_outdated: OnceLock::new() }
     }
 
     /// Why the liveness check fails.
@@ -81,11 +85,20 @@ impl Lifecycle {
 
     /// Like [`Self::unready`], but ignores the local replica: while that is behind or full, requests are served from the others.
     pub(crate) fn out_of_service(&self) -> Option<Unready> {
-        self.stalled().or_else(|| {
+        self.stalled().or_else(|| self.outdated()).or_else(|| {
             let state = self.state();
             let stopping = state.is_stopping.then_some(Unready::Stopping);
             stopping.or_else(|| state.cluster.clone()).or(state.is_draining.then_some(Unready::Draining))
         })
+    }
+
+    pub(crate) fn watch_outdated(&self, flag: Arc<AtomicBool>) {
+        _ = self.is_outdated.set(flag);
+    }
+
+    /// Set if the node cannot follow the cluster metadata until it restarts. Takes no lock.
+    pub(crate) fn outdated(&self) -> Option<Unready> {
+        self.is_outdated.get()?.load(Relaxed).then_some(Unready::Outdated)
     }
 
     pub(crate) fn is_member(&self) -> bool {

@@ -9,7 +9,9 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use shared::map::ConflictPolicy;
 use shared::wire::access::{AccessToken, Grant, SECRET_PREFIX, SecretHash};
 use shared::wire::admin::{Admin, BucketExpects, BucketPatch, Done};
+use shared::wire::control::Command;
 use shared::wire::look::{Look, Seen};
+use shared::wire::options::TokenOptions;
 
 use self::rate::{Rate, TokenSet};
 use crate::command::cert::authority::random;
@@ -52,6 +54,9 @@ struct TokenIssue {
     /// Allow reads only.
     #[arg(long)]
     read_only: bool,
+    /// Refuse FLUSHDB and FLUSHALL. The token can still delete keys by name.
+    #[arg(long)]
+    no_flush: bool,
     /// Limit the token to N requests per second on each node; see `token set` [default: off].
     #[arg(long, value_name = "N")]
     rate: Option<Rate>,
@@ -81,14 +86,21 @@ impl Verb for TokenIssue {
         if rate.is_some() {
             rate::require_support(&members)?;
         }
+        // An older node would let the token flush.
+        if self.no_flush && members.view.protocol.number() < 4 {
+            let problem = Problem::new(
+                Exit::Refused,
+                "refused",
+                "--no-flush requires release 0.4; nothing was changed",
+            );
+            return Err(problem.try_this("upgrade every node, then run `dynamo-ctl upgrade finish`").into());
+        }
         self.prepare_buckets(app, &members).await?;
         let secret = format!("{SECRET_PREFIX}{}", URL_SAFE_NO_PAD.encode(random::<32>()?));
         let line = if dry_run {
             format!("would issue the token {name}")
         } else {
-            let grant =
-                Grant { name: name.clone(), buckets: self.bucket.clone(), is_read_only: self.read_only };
-            change(app, &members, &Admin::IssueToken((SecretHash::of(secret.as_bytes()), grant))).await?;
+            self.issue(app, &members, SecretHash::of(secret.as_bytes())).await?;
             app.output.note("save the secret now: it cannot be shown again");
             secret.clone()
         };
@@ -111,6 +123,17 @@ impl Verb for TokenIssue {
 }
 
 impl TokenIssue {
+    async fn issue(&self, app: &mut App, members: &Members, hash: SecretHash) -> Result<(), Stop> {
+        let grant =
+            Grant { name: self.token.clone(), buckets: self.bucket.clone(), is_read_only: self.read_only };
+        if !self.no_flush {
+            return change(app, members, &Admin::IssueToken((hash, grant))).await;
+        }
+        let mut options = TokenOptions::default();
+        options.denies_flush = true;
+        command(app, members, &Command::IssueToken((hash, grant, options))).await
+    }
+
     /// Checks that the buckets exist. That of a Redis database appears with its first write, which needs the token, so it is
     /// created here as the gateway would.
     async fn prepare_buckets(&self, app: &mut App, members: &Members) -> Result<(), Stop> {
@@ -152,7 +175,7 @@ impl TokenIssue {
 /// List the access tokens, without their secrets.
 ///
 /// RATE is the limit in requests per second on each node. Nodes keep LAST USED in memory, so a dash means that
-/// no responding node has seen the token since it started.
+/// no responding node has seen the token since it started. FLUSH says whether it may run FLUSHDB and FLUSHALL.
 #[derive(Debug, Args)]
 struct TokenList;
 
@@ -173,6 +196,8 @@ impl Verb for TokenList {
         };
         let row = |AccessToken { grant, issued_ms, issued_by }| TokenRow {
             rate: options.get(&grant.name).and_then(|options| options.requests_per_second),
+            flush: !grant.is_read_only
+                && options.get(&grant.name).is_none_or(|options| !options.denies_flush),
             last_used: last_used(&grant.name),
             name: grant.name,
             buckets: grant.buckets,
@@ -198,6 +223,8 @@ struct TokenRow {
     /// Requests per second on each node; null: unlimited.
     rate: Option<NonZeroU32>,
     last_used: Option<String>,
+    /// Whether it may run FLUSHDB and FLUSHALL.
+    flush: bool,
 }
 
 impl Item for TokenRow {
@@ -213,6 +240,7 @@ impl Item for TokenRow {
         Column::new("BY", |row| cell(&row.issued_by)),
         Column::new("RATE", |row| or_dash(row.rate)),
         Column::new("LAST USED", |row| or_dash(row.last_used.as_ref())),
+        Column::new("FLUSH", |row| cell(if row.flush { "yes" } else { "no" })),
     ];
 }
 
@@ -278,6 +306,12 @@ async fn tokens(members: &Members) -> Result<Vec<AccessToken>, Problem> {
 
 async fn change(app: &mut App, members: &Members, change: &Admin) -> Result<(), Stop> {
     let Done::Set { version } = members.change(app, change).await? else { return Err(strange().into()) };
+    until_known(app, members, version).await;
+    Ok(())
+}
+
+async fn command(app: &mut App, members: &Members, command: &Command) -> Result<(), Stop> {
+    let Done::Set { version } = members.command(app, command).await? else { return Err(strange().into()) };
     until_known(app, members, version).await;
     Ok(())
 }

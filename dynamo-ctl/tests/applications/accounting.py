@@ -87,6 +87,23 @@ same(errors("shop")["rate-limited", "default", None], 1)
 shell("dynamo-ctl token set shop --rate off")
 same(other.get("k"), b"v")
 
+# A transaction runs whole, and its commands become debt. One that is refused adds none.
+loader_secret, loader = token("loader --rate 1")
+
+
+def load(value):
+    transaction = redis.Redis(port=port("redis", 1), password=loader_secret, db=1).pipeline()
+    for _ in range(300):
+        transaction.set("k", value)
+    return transaction.execute()
+
+
+same(load("loaded"), [True] * 300)
+assert "[rate-limited]" in error_of(lambda: load("lost"))
+status, headers, _ = http("GET", KEY, None, loader)
+same((status, 1 < int(headers["Retry-After"]) <= 301, other.get("k")), (429, True, b"loaded"))
+shell("dynamo-ctl token revoke loader --yes")
+
 # A command that walks a database pays for its keys, at a second each for FLUSHDB.
 other.mset(dict.fromkeys(range(600), "v"))
 sweeper_secret, sweeper = token("sweeper --rate 1")

@@ -3,6 +3,7 @@
 import json
 from concurrent.futures import ThreadPoolExecutor
 from hashlib import sha1
+from threading import Event
 
 import redis
 from common import error_of, http, port, same, shell
@@ -55,6 +56,26 @@ for _ in range(15):
     same(third.get("raced"), None)
 
 same([first.set("zero", 1, ifeq="9"), first.set("zero", 2, ifeq="0"), first.get("zero")], [None, True, b"2"])
+
+
+def keep_incrementing(node: redis.Redis) -> int:
+    count = 0
+    while not finished.is_set():
+        node.hincrby("busy", "n")
+        count += 1
+    return count
+
+
+# A script gets its turn, although other clients write its key more often than it can run.
+SLOW_ADD = "local n = redis.call('hget', KEYS[1], 'n') or 0 for i = 1, 1e6 do end redis.call('hset', KEYS[1], 'n', n + 1)"
+finished = Event()
+writers = [pool.submit(keep_incrementing, node) for node in nodes * 2]
+try:
+    for node in nodes * 2:
+        node.eval(SLOW_ADD, 1, "busy")
+finally:
+    finished.set()
+same(sum(writer.result() for writer in writers) + 6, int(first.hget("busy", "n")))
 
 # A script that fails writes nothing.
 for ending, error in [

@@ -26,6 +26,7 @@ SETRANGE r 3 ''; EXISTS r; APPEND r ''; EXISTS r; SETRANGE r 2 abc; SETRANGE r 1
 WATCH w; MULTI; INCR w; EXEC; WATCH w w; SET w 5; MULTI; INCR w; EXEC; WATCH w; INCR w; GET w; MULTI; EXEC; WATCH w; MULTI; EXEC
 WATCH w; DEL w; UNWATCH; MULTI; INCR w; EXEC; WATCH w; EXPIRE w 500; MULTI; GET w; EXEC; WATCH w; DEL w; MULTI; DISCARD; MULTI; GET w; EXEC
 MULTI; MSET a x b 1 a y; INCR a; INCR b; EXISTS a a b; KEYS a; DEL a a b; MGET a b; EXEC
+MULTI; SET t 2; WATCH t; INCR t; EXEC; SADD e a; EVAL "redis.call('srem', 'e', 'a') return redis.call('incr', 'e')" 1 e; GETDEL e
 WATCH w; MULTI; INCR w; EVAL "return redis.call('incr', KEYS[1])" 1 w; GET w; EXEC; MULTI; EVAL 'return 2' 0; EXEC
 SCRIPT LOAD 'return 1'; EVALSHA E0E1F9FABFC9D4800C877A703B823AC0578FF8DB 0; SCRIPT EXISTS e0e1f9fabfc9d4800c877a703b823ac0578ff8db no
 SCRIPT FLUSH; EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0; SCRIPT LOAD 'return ('; SCRIPT KILL; EVAL return -1; EVAL return 2 a
@@ -56,6 +57,13 @@ return {math.random(1), math.random(4, 4), xpcall(function() error('a', 0) end, 
 local x = -987654321 return {bit.band(x, 2^40 - 2, '255'), bit.bor(x, 2^31, 16), bit.bxor(x, -7), bit.bnot(x), bit.tobit(2.5)}
 local x = -987654321 return {bit.lshift(x, 31), bit.rshift(x, 36), bit.arshift(x, 4), bit.rol(x, 0), bit.bswap(x), bit.tohex(x, -4)}
 return {string.gsub(1231, 1, 7), string.match('k=v', '(%w+)=(%w+)')}
+local t = {} for id = 1, 50 do math.randomseed(id) t[id] = {math.random(100), tostring(math.random()), math.random(-5.5, 9.9)} end return t
+local t = {} for i, seed in ipairs({0, -1.7, '12', 2^31 - 1, 1798626133123}) do math.randomseed(seed) t[i] = math.random(1e9) end return t
+for i = 1, 999 do local s = ('%.7f'):format(1798626133 + i / 997) if cjson.decode(s) ~= tonumber(s) then return s end end
+local t = cjson.decode('[NaN, -Infinity, 1e999, +01, 1., 12345678901234567890123]') for i = 1, #t do t[i] = tostring(t[i]) end return t
+return {cjson.decode(cjson.encode('\255\0\n')), cjson.decode('" a\n\\ud83d\\ude00 "'), (pcall(cjson.decode, '"\\ud83d"'))}
+return {{double = 1.5}, {double = 3}, {double = -1 / 0}, {double = '1'}, {big_number = '1\r\n2'}, {map = 1, 5}}
+return {{map = {a = '1'}}, {map = {{set = {a = true}}}}, {set = {false}}, {map = {}}, {verbatim_string = {format = 'md', string = 'a'}}}
 leaked = 1
 return io
 """

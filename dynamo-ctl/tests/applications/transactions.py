@@ -39,7 +39,6 @@ for refused in [
     ["FLUSHDB", "NOW"],
     ["SELECT", 99],
     ["AUTH", "other"],
-    ["WATCH", "c"],
     ["INCRBY", "c", "many"],
     ["EVAL", "return 1", 1],
     ["LPUSH", "c", 1],

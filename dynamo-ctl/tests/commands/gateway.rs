@@ -54,6 +54,14 @@ fn conditional_commands_and_scripts_are_atomic_across_nodes() {
 }
 
 #[test]
+fn limits_leave_keys_whole_and_scripts_of_other_tokens_working() {
+    let lab = Lab::new();
+    if lab.has(REDIS_PY) {
+        script(&lab, &lab.dev(&["--nodes", "2", "--partitions", "8"]), "script_limits");
+    }
+}
+
+#[test]
 fn a_setting_refuses_transactions_that_are_not_atomic() {
     let lab = Lab::new();
     if lab.has(REDIS_PY) {

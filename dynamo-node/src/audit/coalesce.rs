@@ -1,4 +1,4 @@
-//! Coalesces repeated refusals, so that a client cannot fill the disk through the audit log.
+//! Coalesces repeated refusals and mass deletions, so that a client cannot fill the disk through the audit log.
 //!
 //! The first refusal of each kind is written at once. Repeats are counted and written as one line at the end
 //! of the window. The number of kinds per window is limited too.
@@ -7,6 +7,8 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use shared::id::Name;
+
 use super::{Event, Refusal, events};
 
 /// How long repeats are counted before they are written.
@@ -14,6 +16,9 @@ pub(super) const WINDOW: Duration = Duration::from_mins(5);
 
 /// Distinct kinds per window. A window writes at most twice as many lines, plus one.
 pub(super) const KINDS_MAX: usize = 32;
+
+/// Mass deletions per credential, bucket and window that are written individually.
+const DELETIONS_MAX: u64 = 30;
 
 /// Refusals of one kind: of the same caller (whatever its port), for the same reason.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -31,6 +36,8 @@ pub(super) struct Coalescer {
     /// The first refusal of each kind, and the number of repeats.
     kinds: BTreeMap<Kind, (Refusal, u64)>,
     others: u64,
+    /// Mass deletions by credential and bucket.
+    deletions: BTreeMap<(Option<String>, Name), u64>,
 }
 
 impl Coalescer {
@@ -56,6 +63,14 @@ impl Coalescer {
         Some(events::refused(refusal, from, None))
     }
 
+    /// Counts a mass deletion. Returns whether it is to be written individually.
+    pub(super) fn note_deletion(&mut self, who: Option<String>, bucket: Name, now: Instant) -> bool {
+        self.since.get_or_insert(now);
+        let count = self.deletions.entry((who, bucket)).or_default();
+        *count += 1;
+        *count <= DELETIONS_MAX
+    }
+
     /// Counts refusals whose details were dropped.
     pub(super) fn note_others(&mut self, count: u64, now: Instant) {
         if count > 0 {
@@ -76,13 +91,16 @@ impl Coalescer {
 
     /// Ends the window and returns its counts.
     pub(super) fn flush(&mut self) -> Vec<Event> {
-        let Self { kinds, others, .. } = std::mem::take(self);
+        let Self { kinds, others, deletions, .. } = std::mem::take(self);
         let counted = kinds.into_iter().filter(|(_, (_, more))| *more > 0);
         let lines = counted.map(|(kind, (refusal, more))| {
             // The source port differs between repeats.
             events::refused(refusal, kind.from.to_string(), Some(more))
         });
-        lines.chain((others > 0).then(|| events::refused_many(others))).collect()
+        let frequent = deletions.into_iter().filter(|(_, count)| *count > DELETIONS_MAX);
+        let deletions =
+            frequent.map(|((who, bucket), count)| events::deleted_often(who, &bucket, count - DELETIONS_MAX));
+        lines.chain(deletions).chain((others > 0).then(|| events::refused_many(others))).collect()
     }
 }
 
@@ -114,6 +132,18 @@ mod tests {
         assert_eq!((lines[0].from.as_deref(), lines[0].times), (Some("127.0.0.1"), Some(98)));
         assert_eq!(coalescer.deadline(), None);
         assert!(coalescer.note(refusal(1, "expired"), now + WINDOW).is_some(), "a new window begins");
+    }
+
+    #[test]
+    fn frequent_deletions_are_counted_and_hide_no_others() {
+        let (mut coalescer, now) = (Coalescer::default(), Instant::now());
+        let mut note =
+            |who: &str, bucket: &str| coalescer.note_deletion(Some(who.into()), bucket.parse().unwrap(), now);
+        assert_eq!((0..100).filter(|_| note("tests", "redis-0")).count() as u64, DELETIONS_MAX);
+        assert!(note("tests", "redis-1") && note("shop", "redis-0"));
+        let counted: Vec<_> =
+            coalescer.due(now + WINDOW).into_iter().map(|line| (line.who, line.times)).collect();
+        assert_eq!(counted, [(Some("tests".into()), Some(100 - DELETIONS_MAX))]);
     }
 
     #[test]

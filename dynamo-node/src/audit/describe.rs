@@ -1,7 +1,7 @@
 //! Describes admin requests for the audit log, as text and as JSON. Ids are strings in JSON.
 
 use serde_json::{Map, Value, json};
-use shared::id::Name;
+use shared::id::{BucketId, Name};
 use shared::map::ClusterSettings;
 use shared::wire::admin::{Admin, BucketExpects, BucketPatch, Commit, Init, RevokedCertificate};
 use shared::wire::control::{Command, Tuning};
@@ -33,7 +33,7 @@ pub(super) fn text(admin: &Admin) -> String {
         Admin::Pause { pause: true } => "pause transfers".to_owned(),
         Admin::Pause { pause: false } => "resume transfers".to_owned(),
         Admin::SetBucket { name, expects, patch } => set_bucket(name, *expects, &settings_json(patch)).0,
-        Admin::DeleteBucket { bucket } => format!("delete bucket {bucket} and all its data"),
+        Admin::DeleteBucket { bucket } => delete_bucket(*bucket, None).0,
         Admin::Repair(scope) => format!("repair {}", scope_text(scope)),
         Admin::Verify(scope) => format!("verify {}", scope_text(scope)),
         Admin::DropQuarantined { keys } => {
@@ -82,6 +82,7 @@ pub(super) fn command(command: &Command) -> (String, Value) {
                 Some(rate) => format!("limit access token {name} to {rate} requests per second"),
                 None => format!("remove the rate limit of access token {name}"),
             };
+            let options = json!({ "requests_per_second": options.requests_per_second });
             (text, json!({ "set_token": { "name": name, "options": options } }))
         }
         Command::StageReplicas { changes, replicas } => {
@@ -89,9 +90,29 @@ pub(super) fn command(command: &Command) -> (String, Value) {
             let stage = json!({ "stage": { "changes": changes_json(changes), "replicas": replicas } });
             (format!("stage: {}", listed(all)), stage)
         }
+        Command::IssueToken((_, grant, options)) => {
+            let restriction = if options.denies_flush { " without FLUSHDB and FLUSHALL" } else { "" };
+            let request = json!({ "issue_token": {
+                "name": grant.name,
+                "buckets": grant.buckets,
+                "read_only": grant.is_read_only,
+                "options": options,
+            } });
+            (format!("issue access token {}{restriction}", grant.name), request)
+        }
+        Command::AcknowledgeLoss(()) => {
+            ("acknowledge data loss".to_owned(), json!({ "acknowledge_loss": {} }))
+        }
         Command::Reload => ("reload the configuration".to_owned(), json!({ "reload": {} })),
         _ => (format!("{command:?}"), json!(command)),
     }
+}
+
+/// The name is missing if this node does not know the bucket.
+pub(super) fn delete_bucket(id: BucketId, name: Option<&Name>) -> (String, Value) {
+    let bucket = name.map_or_else(|| id.to_string(), |name| format!("{name} ({id})"));
+    let request = json!({ "delete_bucket": { "bucket": id.to_string(), "name": name } });
+    (format!("delete bucket {bucket} and all its data"), request)
 }
 
 fn set_bucket(name: &Name, expects: BucketExpects, settings: &Map<String, Value>) -> (String, Value) {
@@ -172,7 +193,7 @@ pub(super) fn json(admin: &Admin) -> Value {
         } }),
         Admin::Pause { pause } => json!({ "pause": { "pause": pause } }),
         Admin::SetBucket { name, expects, patch } => set_bucket(name, *expects, &settings_json(patch)).1,
-        Admin::DeleteBucket { bucket } => json!({ "delete_bucket": { "bucket": bucket.to_string() } }),
+        Admin::DeleteBucket { bucket } => delete_bucket(*bucket, None).1,
         Admin::Repair(scope) => json!({ "repair": scope_json(scope) }),
         Admin::Verify(scope) => json!({ "verify": scope_json(scope) }),
         Admin::DropQuarantined { keys } => {
@@ -284,7 +305,7 @@ fn init_json(init: &Init) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use shared::id::{BucketId, NodeId, OperationId, PlanId};
+    use shared::id::{NodeId, OperationId, PlanId};
     use shared::key::Key;
     use shared::token::PartitionId;
 

@@ -1,7 +1,9 @@
 //! Builds audit events from admin requests, their results, refusals and notes.
 
+use dynamo_core::state::ClusterState;
 use shared::error::Failure;
-use shared::wire::admin::{AdminResult, Done};
+use shared::id::Name;
+use shared::wire::admin::{Admin, AdminResult, Done};
 use shared::wire::audit::AuditKind;
 use shared::wire::control::{AdminRequest, Received};
 
@@ -30,7 +32,7 @@ fn event(kind: AuditKind, what: String) -> Event {
     }
 }
 
-fn of_caller(kind: AuditKind, what: String, caller: &Caller) -> Event {
+pub(super) fn of_caller(kind: AuditKind, what: String, caller: &Caller) -> Event {
     let (who, serial) = caller.known.clone().unzip();
     Event { who, serial, from: Some(caller.from.to_string()), ..event(kind, what) }
 }
@@ -46,8 +48,16 @@ pub(super) fn note_by(caller: &Caller, what: String) -> Event {
 }
 
 /// An administrator's request.
-pub(super) fn asked(caller: &Caller, admin: &AdminRequest, state_before: u64) -> Event {
+pub(super) fn asked(
+    caller: &Caller,
+    admin: &AdminRequest,
+    state_before: u64,
+    state: Option<&ClusterState>,
+) -> Event {
     let (what, request) = match admin {
+        Received::Base(Admin::DeleteBucket { bucket }) => {
+            describe::delete_bucket(*bucket, state.and_then(|state| Some(&state.buckets.get(bucket)?.name)))
+        }
         Received::Base(admin) => (describe::text(admin), describe::json(admin)),
         Received::Extension(command) => describe::command(command),
     };
@@ -58,7 +68,7 @@ pub(super) fn asked(caller: &Caller, admin: &AdminRequest, state_before: u64) ->
     }
 }
 
-fn clipped(mut words: String) -> String {
+pub(super) fn clipped(mut words: String) -> String {
     if let Some((end, _)) = words.char_indices().nth(WORDS_MAX) {
         words.truncate(end);
         words.push_str(" ...");
@@ -104,6 +114,11 @@ pub(super) fn refused_many(times: u64) -> Event {
         times: Some(times),
         ..event(AuditKind::Refused, "other connections and requests".to_owned())
     }
+}
+
+/// Mass deletions that were only counted.
+pub(super) fn deleted_often(who: Option<String>, bucket: &Name, times: u64) -> Event {
+    Event { who, times: Some(times), ..note(format!("delete many keys from bucket {bucket}")) }
 }
 
 /// Which version of the cluster metadata it led to; zero: it is no change of it.

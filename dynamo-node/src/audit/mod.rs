@@ -1,4 +1,4 @@
-//! The audit log: a hash-chained, synced record of every administrative change and every refusal.
+//! The audit log: a hash-chained, synced record of every administrative change, mass deletion and refusal.
 //!
 //! An admin request is logged before it runs, and its result before the response is sent, so no change goes
 //! unrecorded. A request that cannot be logged is refused. Full files are rotated and never deleted.
@@ -7,13 +7,15 @@
 //! |---|---|
 //! | `events` | builds events |
 //! | `describe` | admin requests as text and JSON |
-//! | `coalesce` | combines repeated refusals |
+//! | `deletion` | mass deletions |
+//! | `coalesce` | combines repeated refusals and deletions |
 //! | `writer` | the writer thread |
 //! | `log` | chains, appends and syncs lines |
 //! | `files` | rotation and recovery |
 //! | `pages` | reads |
 
 mod coalesce;
+mod deletion;
 mod describe;
 mod events;
 mod files;
@@ -29,6 +31,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::sync::mpsc::{self, Sender};
 use std::thread::JoinHandle;
 
+use dynamo_core::state::ClusterState;
 use dynamo_transport::Identity;
 use shared::wire::admin::AdminResult;
 use shared::wire::audit::{AuditEvent, AuditLine};
@@ -151,8 +154,9 @@ impl Auditor {
         caller: &Caller,
         admin: &AdminRequest,
         state_before: u64,
+        state: Option<&ClusterState>,
     ) -> Result<Asked, AuditError> {
-        let event = events::asked(caller, admin, state_before);
+        let event = events::asked(caller, admin, state_before, state);
         let (written, when_written) = oneshot::channel();
         // Whoever asked may have gone meanwhile.
         self.write(event.clone(), move |sequence| drop(written.send(sequence)));

@@ -151,7 +151,7 @@ async fn a_request_is_on_the_disk_before_it_is_acted_on_and_its_answer_before_it
     let fixture = Fixture::new();
     let audit = Audit::open(fixture.home.path(), "a start").unwrap();
     let auditor = audit.auditor();
-    let asked = auditor.asked(&caller(), &Admin::Pause { pause: true }.into(), 4).await.unwrap();
+    let asked = auditor.asked(&caller(), &Admin::Pause { pause: true }.into(), 4, None).await.unwrap();
     let line = fixture.entries().pop().unwrap();
     assert_eq!((line.event.kind, line.event.state_before), (AuditKind::Asked, Some(4)));
     assert_eq!(line.event.what, "pause transfers");
@@ -169,7 +169,7 @@ async fn a_request_is_on_the_disk_before_it_is_acted_on_and_its_answer_before_it
     assert_eq!(event.from.as_deref(), Some("127.0.0.1:4000"));
     assert_eq!(event.request, Some(serde_json::json!({ "pause": { "pause": true } })));
 
-    let asked = auditor.asked(&caller(), &Admin::Clear { numbers: vec![9] }.into(), 5).await.unwrap();
+    let asked = auditor.asked(&caller(), &Admin::Clear { numbers: vec![9] }.into(), 5, None).await.unwrap();
     auditor.answered(asked, &Err(Failure::Conflict { reason: "there is no 9".into() }), 5, || {});
     tokio::task::spawn_blocking(|| audit.close()).await.unwrap();
     let event = fixture.entries().pop().unwrap().event;
@@ -178,7 +178,7 @@ async fn a_request_is_on_the_disk_before_it_is_acted_on_and_its_answer_before_it
         (Some("conflict"), Some("there is no 9"))
     );
     assert!(fixture.read().1);
-    let after_the_end = auditor.asked(&caller(), &Admin::Pause { pause: true }.into(), 5).await;
+    let after_the_end = auditor.asked(&caller(), &Admin::Pause { pause: true }.into(), 5, None).await;
     assert!(after_the_end.is_err(), "nothing is done that is not written down");
 }
 

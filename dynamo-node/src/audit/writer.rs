@@ -5,12 +5,17 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Instant;
 
+use shared::id::Name;
+
 use super::coalesce::Coalescer;
 use super::log::Log;
 use super::{AuditError, Backlog, Event, Refusal};
 
 /// Most jobs that are done with one sync.
 const BATCH_MAX: usize = 256;
+
+/// The line number of an event that was only counted. Real ones start at 1.
+pub(super) const COALESCED: u64 = 0;
 
 /// Told what became of an event: its line's number, once it is on the disk.
 pub(super) type Done = Box<dyn FnOnce(Result<u64, AuditError>) + Send>;
@@ -19,6 +24,8 @@ pub(super) type Done = Box<dyn FnOnce(Result<u64, AuditError>) + Send>;
 pub(super) enum Job {
     /// Write this.
     Write { event: Box<Event>, done: Done },
+    /// Write this, or count it if its caller deletes from the bucket very often.
+    Deletion { bucket: Name, event: Box<Event>, done: Done },
     /// Count this, or write it if it is the first of its kind.
     Refusal(Refusal),
     /// The backlog says how many refusals were lost.
@@ -81,6 +88,20 @@ impl AuditWriter {
                 Job::Write { event, done } => {
                     waiting.push((events.len(), done));
                     events.push(*event);
+                }
+                Job::Deletion { bucket, event, done } => {
+                    if self.coalescer.note_deletion(event.who.clone(), bucket, now) {
+                        tracing::info!(
+                            who = event.who,
+                            from = event.from,
+                            what = event.what,
+                            "mass deletion"
+                        );
+                        waiting.push((events.len(), done));
+                        events.push(*event);
+                    } else {
+                        done(Ok(COALESCED));
+                    }
                 }
                 Job::Refusal(refusal) => {
                     self.backlog.waiting.fetch_sub(1, Relaxed);

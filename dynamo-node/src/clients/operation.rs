@@ -1,4 +1,4 @@
-//! Times one read or write, from its arrival at this node to its result.
+//! Times one read, write or script, from its arrival at this node to its result.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -20,6 +20,9 @@ const KEY_BYTES_MAX: usize = 128;
 pub(crate) fn error_code(failure: &Failure) -> &'static str {
     if failure.is_over_quota() { code::OVER_QUOTA } else { failure.code() }
 }
+
+/// The answer, which a script does not have, or an error code.
+type Ended<'a> = Result<Option<&'a Answer>, &'static str>;
 
 #[derive(Debug)]
 pub(crate) struct Operation {
@@ -50,9 +53,18 @@ impl Operation {
         Some(Self { meter: Arc::clone(meter), began, name, bucket, key: key.cloned(), value_bytes })
     }
 
+    /// A script, whose reads and writes are also timed by themselves.
+    pub(crate) fn begin_script(meter: &Arc<Meter>, bucket: Option<BucketId>, key: Option<Key>) -> Self {
+        Self { meter: Arc::clone(meter), began: Instant::now(), name: "script", bucket, key, value_bytes: 0 }
+    }
+
+    pub(crate) fn end_script(self, error: Option<&'static str>) {
+        self.record(error.map_or(Ok(None), Err), Timing::default(), false, 0);
+    }
+
     /// Ends an operation that is part of a gateway request, which is counted separately.
     pub(crate) fn end(self, result: &Result<Answer, Failure>, timing: Timing) {
-        self.record(result, timing, false, 0);
+        self.record(result.as_ref().map(Some).map_err(error_code), timing, false, 0);
     }
 
     /// Ends an operation that is a whole request.
@@ -68,19 +80,24 @@ impl Operation {
             Ok(Answer::Outranked(_))
                 | Err(Failure::Stopping { .. } | Failure::Left { .. } | Failure::Waiting { .. })
         );
-        self.record(result, timing.unwrap_or_default(), !is_redirect, bytes_out);
+        self.record(
+            result.as_ref().map(Some).map_err(error_code),
+            timing.unwrap_or_default(),
+            !is_redirect,
+            bytes_out,
+        );
     }
 
-    fn record(&self, result: &Result<Answer, Failure>, timing: Timing, is_request: bool, bytes_out: usize) {
+    fn record(&self, result: Ended<'_>, timing: Timing, is_request: bool, bytes_out: usize) {
         let total_us = u64::try_from(self.began.elapsed().as_micros()).unwrap_or(u64::MAX);
         let mut tally = self.meter.tally();
         tally.counts.traffic.bytes_out += bytes_out as u64;
         // A page of a scan is not held to the latency objective.
-        if self.key.is_some() {
+        if self.name != "scan" {
             tally.counts.time(self.bucket, total_us);
         }
         if is_request {
-            let error = result.as_ref().err().map(|failure| ErrorKey::new(error_code(failure), self.bucket));
+            let error = result.err().map(|code| ErrorKey::new(code, self.bucket));
             self.meter.count_in(&mut tally, 1, error);
         }
         drop(tally);
@@ -90,7 +107,7 @@ impl Operation {
         }
     }
 
-    fn describe(&self, result: &Result<Answer, Failure>, timing: Timing, total_us: u64) -> SlowRequest {
+    fn describe(&self, result: Ended<'_>, timing: Timing, total_us: u64) -> SlowRequest {
         let clients = &self.meter.clients;
         let declared = clients.declared.borrow().clone();
         let name_of = |node: NodeId| {
@@ -99,7 +116,7 @@ impl Operation {
         };
         let key = self.key.as_ref().map(Key::as_bytes);
         let value_bytes = match result {
-            Ok(Answer::Got(got)) => {
+            Ok(Some(Answer::Got(got))) => {
                 got.siblings.iter().flat_map(|sibling| &sibling.value).map(Value::len).sum()
             }
             _ => self.value_bytes,
@@ -117,7 +134,7 @@ impl Operation {
         entry.queue_us = total_us - entry.disk_us - entry.network_us;
         entry.replica = timing.replica.filter(|_| result.is_ok()).map(name_of);
         entry.forwarded_to = timing.forwarded_to.map(name_of);
-        entry.error = result.as_ref().err().map(|failure| error_code(failure).to_owned());
+        entry.error = result.err().map(str::to_owned);
         entry
     }
 }

@@ -16,6 +16,7 @@ use shared::wire::access::{Grant, SecretHash};
 use shared::wire::clients::Credential;
 
 use super::backend::{Backend, now_ms};
+use crate::audit;
 use crate::clients::Meter;
 
 /// The other end of a connection.
@@ -163,6 +164,40 @@ impl Caller {
                 Err(self.refuse(backend, "the token has not reached this node yet".to_owned()))
             }
             _ => Ok(()),
+        }
+    }
+
+    /// Refuses a token that was issued without FLUSHDB and FLUSHALL.
+    pub(super) fn may_flush(&self, backend: &Backend) -> Result<(), Failure> {
+        let state = &backend.declared()?.state;
+        let is_denied = |name| state.token_options.get(name).is_some_and(|options| options.denies_flush);
+        match self.grant(state) {
+            Some(Grant { name, .. }) if is_denied(name) => Err(self.refuse(
+                backend,
+                format!(
+                    "token {name} may not run FLUSHDB or FLUSHALL; nothing was deleted: use another token"
+                ),
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    /// How the audit log names it.
+    pub(super) fn for_audit(&self, backend: &Backend) -> audit::Caller {
+        match &self.proof {
+            Proof::Nothing => audit::Caller::new(None, self.from),
+            Proof::Certificate(identity) => audit::Caller::new(Some(identity), self.from),
+            Proof::Token(hash) => {
+                let name = backend
+                    .declared()
+                    .ok()
+                    .and_then(|declared| Some(self.grant(&declared.state)?.name.clone()));
+                let name = name.or_else(|| backend.clients().tokens.former_name(hash));
+                audit::Caller {
+                    known: name.map(|name| (format!("token {name}"), String::new())),
+                    from: self.from,
+                }
+            }
         }
     }
 

@@ -31,7 +31,7 @@ use super::memory::Memory;
 use super::queue::Queue;
 use super::redis::Scripts;
 use super::stats::Stats;
-use crate::audit::{Caller, Refusal};
+use crate::audit::{Auditor, Caller, Refusal};
 use crate::clients::{Clients, Meter, Operation};
 use crate::inbox::{ClientAsk, Closed, Intake, ReplyTo};
 use crate::lifecycle::Lifecycle;
@@ -148,6 +148,10 @@ impl Backend {
 
     pub(super) fn lifecycle(&self) -> &Lifecycle {
         &self.server.lifecycle
+    }
+
+    pub(super) fn auditor(&self) -> &Auditor {
+        &self.server.auditor
     }
 
     pub(super) fn clients(&self) -> &Arc<Clients> {

@@ -30,6 +30,16 @@ pub(crate) fn text(report: &mut NodeReport) -> String {
             "0 if the last reload rejected the configuration file.",
             Some(report.reload_error.is_none().into()),
         ),
+        (
+            "dynamo_store_files_missing",
+            "1 if files of the open store were removed or replaced.",
+            Some(report.integrity.missing_path.is_some().into()),
+        ),
+        (
+            "dynamo_store_data_lost",
+            "1 until an unrecoverable loss is acknowledged.",
+            Some(report.integrity.loss.is_some().into()),
+        ),
     ] {
         if let Some(value) = value {
             page.single(name, "gauge", help, &value);

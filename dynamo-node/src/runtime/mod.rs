@@ -141,8 +141,9 @@ impl Runtime {
             return Some(ended);
         }
         self.perform();
+        let has_turns = self.node.has_turns();
         self.lend_shards();
-        let is_idle = || self.calls_under_way() == 0 && self.server.dispatcher.has_no_calls();
+        let is_idle = || !has_turns && self.calls_under_way() == 0 && self.server.dispatcher.has_no_calls();
         (self.stop_by.is_some() && is_idle()).then_some(Ended::Stopped)
     }
 
@@ -305,7 +306,8 @@ impl Runtime {
                 return;
             }
             (Ask::Query(query), ReplyTo::Link(responder)) => {
-                return answer(responder, &self.report(now, &query));
+                let report = self.report(now, &query, responder.protocol());
+                return answer(responder, &report);
             }
             // The gateway sends none.
             (Ask::Query(_), _) => return,

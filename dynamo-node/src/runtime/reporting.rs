@@ -6,6 +6,7 @@ use dynamo_core::effect::Notice;
 use dynamo_core::time::Now;
 use dynamo_transport::Responder;
 use shared::error::Failure;
+use shared::wire::Protocol;
 use shared::wire::control::{Query, QueryResult, Report};
 use shared::wire::look::{Liveness, LookResult, NodeStatus, Seen};
 use shared::wire::plan::Plan;
@@ -45,13 +46,17 @@ impl Runtime {
         answer(responder, &result);
     }
 
-    pub(super) fn report(&self, now: Now, query: &Query) -> QueryResult {
+    pub(super) fn report(&self, now: Now, query: &Query, reader: Protocol) -> QueryResult {
         let report = match query {
             Query::Tuning => self.node.declared().map(|declared| Report::Tuning(declared.state.tuning)),
-            Query::TokenOptions => self
-                .node
-                .declared()
-                .map(|declared| Report::TokenOptions(declared.state.token_options.clone())),
+            Query::TokenOptions => self.node.declared().map(|declared| {
+                let mut all = declared.state.token_options.clone();
+                // Otherwise `token list` of release 0.3 would fail.
+                for options in all.values_mut() {
+                    options.denies_flush &= reader.number() >= 4;
+                }
+                Report::TokenOptions(all)
+            }),
             Query::Conditional => Some(Report::Conditional(self.conditional.report.clone())),
             Query::Background => self.background.clone().map(Report::Background),
             Query::Replication => {

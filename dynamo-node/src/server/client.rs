@@ -17,6 +17,10 @@ pub(super) async fn serve(connection: &Connection, server: &ServerContext) {
         Response::new(state_version, Err(failure))
     };
     let into_wanted = |request: Request| match &request.verb {
+        // Clients move on to another node. With this one's metadata, a backup would omit newer buckets.
+        _ if let Some(why) = server.lifecycle.outdated() => {
+            Err(Failure::StoreFailed { node: server.name.to_string(), reason: why.to_string() })
+        }
         Verb::Batch(items) if items.len() > BATCH_ITEMS_MAX => {
             Err(Failure::Malformed { reason: format!("a batch is limited to {BATCH_ITEMS_MAX} items") })
         }

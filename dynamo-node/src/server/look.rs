@@ -5,11 +5,13 @@
 
 use dynamo_transport::{Connection, Responder, Role};
 use shared::error::Failure;
-use shared::wire::control::{Query, Received, Report};
+use shared::wire::Plane;
+use shared::wire::audit::MassDeletion;
+use shared::wire::control::{Query, QueryResult, Received, Report};
 use shared::wire::look::{Look, LookResult, Seen};
 
 use super::{ServerContext, Wanted, answer, converse};
-use crate::audit::Auditor;
+use crate::audit::{Auditor, Caller};
 use crate::inbox::Ask;
 
 pub(super) async fn serve(connection: &Connection, server: &ServerContext) {
@@ -25,6 +27,9 @@ pub(super) async fn serve(connection: &Connection, server: &ServerContext) {
         Received::Base(look) => of_look(look),
         Received::Extension(query) if crate::usage::local::handles(&query) => {
             Ok(Wanted::Ask(Ask::Query(query)))
+        }
+        Received::Extension(Query::DeletionStarting(deletion)) => {
+            may_delete(role).map(|()| Wanted::Deletion(deletion))
         }
         Received::Extension(query @ Query::BackupCompleted(record)) => {
             server.info.backups.record(record, connection, &server.auditor)?;
@@ -56,6 +61,34 @@ fn may_audit(role: Role) -> Result<(), Failure> {
     let reason =
         format!("the audit log requires the admin or operator role; the certificate's role is {role}");
     Err(Failure::NotAuthorised { reason })
+}
+
+fn may_delete(role: Role) -> Result<(), Failure> {
+    if role.may_use(Plane::Client) {
+        return Ok(());
+    }
+    let reason = format!("deleting keys requires the admin or client role; the certificate's role is {role}");
+    Err(Failure::NotAuthorised { reason })
+}
+
+pub(super) async fn record_deletion(
+    from: &Connection,
+    server: &ServerContext,
+    deletion: &MassDeletion,
+) -> QueryResult {
+    // Entries are limited per bucket, so made-up names would evade the limit.
+    let exists =
+        server.declared.borrow().as_ref().is_some_and(|declared| {
+            declared.state.buckets.values().any(|bucket| bucket.name == deletion.bucket)
+        });
+    if !exists {
+        return Err(Failure::NoSuchBucket { name: deletion.bucket.to_string() });
+    }
+    let caller = Caller::new(Some(from.identity()), from.remote_addr());
+    match server.auditor.deletion_starting(&caller, deletion).await {
+        Ok(()) => Ok(Report::Recorded),
+        Err(error) => Err(Failure::StoreFailed { node: server.name.to_string(), reason: error.to_string() }),
+    }
 }
 
 /// Answers with lines of the audit.

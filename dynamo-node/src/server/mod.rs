@@ -20,6 +20,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use shared::error::Failure;
 use shared::id::{Name, NodeId};
+use shared::wire::audit::MassDeletion;
 use shared::wire::control::{AdminRequest, Received, Report};
 use shared::wire::plan::Author;
 use shared::wire::protocol::decode_from;
@@ -103,7 +104,9 @@ impl ServerContext {
         admin: impl Into<AdminRequest>,
     ) -> Result<Ask, Failure> {
         let admin = admin.into();
-        match self.auditor.asked(caller, &admin, self.state_version.load(Relaxed)).await {
+        let declared = self.declared.borrow().clone();
+        let state = declared.as_ref().map(|declared| &declared.state);
+        match self.auditor.asked(caller, &admin, self.state_version.load(Relaxed), state).await {
             Ok(asked) => Ok(Ask::Admin(Box::new((author, admin, asked)))),
             Err(unwritten) => {
                 Err(Failure::StoreFailed { node: self.name.to_string(), reason: unwritten.to_string() })
@@ -177,6 +180,8 @@ enum Wanted {
     Report(Box<Report>),
     /// The same, and it is to be written down first.
     Change(Author, AdminRequest),
+    /// An entry for the audit log.
+    Deletion(MassDeletion),
     /// Lines of the audit, of which the core knows nothing.
     Audit { after: u64, limit: u32 },
 }
@@ -228,6 +233,10 @@ async fn converse<T: Decode, A: Serialize>(
                 Ok(Wanted::Change(author, admin)) => {
                     let caller = Caller::new(Some(connection.identity()), connection.remote_addr());
                     server.audit_request(&caller, author, admin).await
+                }
+                Ok(Wanted::Deletion(deletion)) => {
+                    answer(responder, &look::record_deletion(connection, server, &deletion).await);
+                    continue;
                 }
                 Ok(Wanted::Audit { after, limit }) => {
                     tokio::spawn(look::show_audit(server.auditor.clone(), after, limit, responder));

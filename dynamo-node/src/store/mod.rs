@@ -34,7 +34,7 @@ mod tests;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::mpsc::Sender;
 use std::thread::JoinHandle;
 
@@ -43,8 +43,9 @@ use dynamo_core::row::Row;
 use dynamo_core::store::change::leaf_ends;
 use dynamo_core::store::{Found, Query, StoreOp, Ticket};
 use shared::id::NodeId;
-use shared::token::Token;
+use shared::token::{PartitionId, Token};
 use shared::wire::look::StoreStatus;
+use shared::wire::node::StoreIntegrity;
 
 pub use completion::{Complete, Completion};
 pub use config::StoreConfig;
@@ -121,7 +122,11 @@ impl Store {
     pub fn status(&self) -> StoreStatus {
         let StoreState { counters, poison, .. } = &*self.state;
         let held = RangeSize::sum(&self.bytes_by_range());
-        let refuses_writes = poison.get().cloned().or_else(|| self.state.disk_refusal());
+        let refuses_writes = poison
+            .get()
+            .cloned()
+            .or_else(|| self.state.missing_refusal())
+            .or_else(|| self.state.disk_refusal());
         StoreStatus {
             records: held.records,
             stored_bytes: held.bytes,
@@ -165,9 +170,37 @@ impl Store {
         self.state.engine.throttle.grant(percent);
     }
 
-    /// How many rows could not be read since the start.
+    /// How many rows, blocks and files could not be read during or since the start.
     pub fn damaged_records(&self) -> u64 {
-        self.state.counters.damaged.load(Relaxed)
+        self.state.counters.damaged.load(Relaxed) + self.state.corruptions.summary().0
+    }
+
+    /// Missing files, corruption and unacknowledged loss.
+    pub fn integrity(&self) -> StoreIntegrity {
+        let mut integrity = StoreIntegrity::default();
+        integrity.missing_path = self.state.missing_path();
+        (integrity.corruptions, integrity.last_corruption) = self.state.corruptions.summary();
+        integrity.loss = self.state.unrecovered.get();
+        integrity
+    }
+
+    /// A flag that is set once missing files have kept the node from storing newer cluster metadata.
+    pub(crate) fn outdated_flag(&self) -> Arc<AtomicBool> {
+        Arc::clone(&self.state.is_outdated)
+    }
+
+    /// Records a loss that no replica could restore. It is saved before any node state that is submitted later.
+    pub(crate) fn record_loss(&self, partitions: &[PartitionId], now_ms: u64) {
+        self.state.unrecovered.add(partitions, now_ms);
+    }
+
+    /// Returns a blocking job that forgets the recorded loss.
+    pub(crate) fn acknowledge_loss(&self) -> impl FnOnce() -> Result<(), String> + use<> {
+        let state = Arc::clone(&self.state);
+        move || match state.missing_refusal() {
+            Some(reason) => Err(reason),
+            None => state.unrecovered.acknowledge(&state.directory).map_err(|error| error.to_string()),
+        }
     }
 
     /// How many marks were dropped at the hint limit since the start.
@@ -191,9 +224,10 @@ impl Drop for Store {
             // A panic has already been reported as `Poisoned`.
             _ = thread.join();
         }
-        if self.state.poison.get().is_some() {
+        if self.state.poison.get().is_some() || !self.state.check_files() {
             return;
         }
+        self.state.save_unrecovered();
         self.state.save_usage();
         if let Err(error) = self.state.directory.mark_closed() {
             tracing::warn!(%error, "cannot record a clean shutdown; copies will count as incomplete");

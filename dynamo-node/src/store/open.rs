@@ -19,6 +19,7 @@ use super::completion::Complete;
 use super::config::StoreConfig;
 use super::datadir::DataDir;
 use super::datadir::reserve::{Reserve, free_bytes};
+use super::datadir::unrecovered::Unrecovered;
 use super::error::OpenError;
 use super::format::sizes::Sizes;
 use super::index::epochs::Epochs;
@@ -49,8 +50,16 @@ impl Store {
             Reserve::of(dir).release_for_start(free).map_err(OpenError::at(dir))?;
         }
         let directory = DataDir::take(dir, cluster, node)?;
-        let Recovered { engine, has_replayed, recovery, boot, mut counters, mut index, pre_open_loss } =
-            Recovered::from(&directory, &config)?;
+        let Recovered {
+            engine,
+            has_replayed,
+            recovery,
+            boot,
+            mut counters,
+            mut index,
+            pre_open_loss,
+            corruptions,
+        } = Recovered::from(&directory, &config)?;
 
         let on_disk = index.kept.clone();
         if let Some(lost) = &pre_open_loss {
@@ -80,14 +89,34 @@ impl Store {
             scheduler: Scheduler::default(),
             wants_seal: AtomicBool::new(has_replayed),
             poison: OnceLock::new(),
+            missing: OnceLock::new(),
+            is_outdated: Arc::default(),
+            corruptions,
+            unrecovered: Unrecovered::load(&directory)?,
             complete,
             directory,
         });
+        state.engine.open_tables();
         state.check_disk();
         state.load_usage();
         state.report_pre_open_losses(&pre_open_loss.map(|lost| lost.arcs).unwrap_or_default());
         let store = start(&state).map_err(OpenError::at(dir))?;
         Ok(Opened { store, durable })
+    }
+}
+
+impl Opened {
+    /// The result of recovery, for the log. [`Durable::recovery`] omits single blocks, which need no full rebuild.
+    pub(crate) fn outcome(&self) -> &'static str {
+        let state = &self.store.state;
+        let lacks_data = state.repair.kept().0.is_some_and(|kept| kept.lacks_data);
+        match self.durable.recovery {
+            Recovery::Fresh => "Fresh",
+            Recovery::Intact if !lacks_data && state.unrecovered.get().is_none() => {
+                if self.store.damaged_records() == 0 { "Intact" } else { "Repaired" }
+            }
+            Recovery::Intact | Recovery::LostData => "LostData",
+        }
     }
 }
 

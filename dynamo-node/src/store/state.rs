@@ -2,13 +2,14 @@
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock};
 
 use shared::id::Boot;
 
 use super::compaction::scheduler::Scheduler;
 use super::completion::{Complete, Completion};
 use super::config::StoreConfig;
+use super::datadir::unrecovered::Unrecovered;
 use super::datadir::{DataDir, reserve};
 use super::engine::{Engine, EngineError};
 use super::files;
@@ -20,10 +21,13 @@ use super::index::merkle::Leaves;
 use super::index::usage::ShardUsage;
 use super::read::overlay::Overlay;
 use super::read::row_cache::RowCache;
+use super::recovery::corruption_log::CorruptionLog;
 use super::recovery::repair::Repair;
 
 /// Writes stall when the active memtables reach this multiple of their limit.
 const MEMTABLES_MAX: u64 = 2;
+
+const FILES_MISSING: &str = "its data files were removed or replaced; take a backup, then restart the node";
 
 /// What the store's threads share.
 pub(super) struct StoreState {
@@ -49,6 +53,13 @@ pub(super) struct StoreState {
     pub(super) wants_seal: AtomicBool,
     /// Why the store has failed, if it has. Only a restart recovers from that.
     pub(super) poison: OnceLock<String>,
+    /// The first file that was found removed or replaced. From then on the store is read-only, and leaves
+    /// whatever is now at its path alone.
+    pub(super) missing: OnceLock<PathBuf>,
+    /// Whether the read-only store has refused newer cluster metadata.
+    pub(super) is_outdated: Arc<AtomicBool>,
+    pub(super) corruptions: CorruptionLog,
+    pub(super) unrecovered: Unrecovered,
     pub(super) complete: Complete,
     pub(super) directory: DataDir,
 }
@@ -62,6 +73,49 @@ impl StoreState {
     /// Used by the writer, and by repair while the writer is idle.
     pub(super) fn leaf_log(&self) -> MutexGuard<'_, LeafLog> {
         self.leaf_log.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether the store has failed or is read-only.
+    pub(super) fn is_stopped(&self) -> bool {
+        self.poison.get().is_some() || self.missing.get().is_some()
+    }
+
+    /// Whether a restart would find what is written now. If not, the store becomes read-only.
+    pub(super) fn check_journal(&self) -> bool {
+        self.check_with(Engine::missing_journal)
+    }
+
+    /// The same for everything that was written before.
+    pub(super) fn check_files(&self) -> bool {
+        self.check_with(Engine::missing_file)
+    }
+
+    fn check_with(&self, find_missing: fn(&Engine) -> Option<PathBuf>) -> bool {
+        if self.missing.get().is_none()
+            && let Some(path) = find_missing(&self.engine)
+            && self.missing.set(path).is_ok()
+        {
+            tracing::error!(path = self.missing_path(), "the store is read-only: {FILES_MISSING}");
+        }
+        self.missing.get().is_none()
+    }
+
+    pub(super) fn missing_path(&self) -> Option<String> {
+        self.missing.get().map(|path| path.display().to_string())
+    }
+
+    /// Why every change is refused, if files are missing.
+    pub(super) fn missing_refusal(&self) -> Option<String> {
+        self.missing.get().map(|_| FILES_MISSING.to_owned())
+    }
+
+    /// Persists a newly recorded loss. A failure is retried at the next call.
+    pub(super) fn save_unrecovered(&self) {
+        if self.check_journal()
+            && let Err(error) = self.unrecovered.save(&self.directory)
+        {
+            tracing::warn!(%error, "cannot record the data loss on disk");
+        }
     }
 
     /// Why writes are refused, if the disk is too full or compaction keeps failing.
@@ -96,6 +150,10 @@ impl StoreState {
 
     /// Poisons the store after an engine failure, with the cause and a suggested fix.
     pub(super) fn engine_failed(&self, how: &str, error: &EngineError) {
+        if !self.check_files() {
+            // Exiting would close the deleted files, which may hold the last copy.
+            return;
+        }
         self.check_disk();
         let reason = error.to_string();
         let is_full = self.counters.disk_free_bytes.load(Relaxed) < reserve::FREE_BYTES_MIN;

@@ -157,7 +157,7 @@ fn counter_help(counter: &str) -> &str {
         "duplicate_requests" => "Retries deduplicated by request id.",
         "lww_losses" => "Values discarded by last-writer-wins.",
         "superseded_overflow" => "Request ids evicted early from a key's deduplication history.",
-        "damaged_records" => "Corrupt records detected.",
+        "damaged_records" => "Corrupt records, blocks and files detected.",
         "uncompared_answers" => "Responses excluded from a quorum because the replica was catching up.",
         "misplaced_requests" => "Peer requests refused for using an outdated ring.",
         "transferred_records" => "Records received in partition transfers.",
@@ -202,7 +202,7 @@ fn state(page: &mut Page, totals: &Totals) {
     gauge("disk_free_bytes", "Free space on the data disk.", store.disk_free_bytes);
     gauge(
         "writes_refused",
-        "1 if writes are refused for lack of space.",
+        "1 if writes are refused: the disk is full, or files are missing.",
         store.refuses_writes.is_some().into(),
     );
     gauge("telemetry_bytes", "Memory used by telemetry.", state.telemetry_bytes);

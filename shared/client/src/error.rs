@@ -235,7 +235,9 @@ fn hint_for(failure: &Failure) -> Option<&'static str> {
             "run `dynamo-ctl status` to see which nodes are down"
         }
         Failure::OutcomeUnknown { .. } => "read the key before writing it again",
-        Failure::Full { .. } => "free disk space on that node, delete keys or a bucket, or add a node",
+        Failure::Full { .. } => {
+            "if that node's disk is full, free disk space, delete keys or a bucket, or add a node"
+        }
         Failure::Busy { .. } | Failure::Stopping { .. } => "try again in a moment",
         Failure::TooManySiblings { .. } | Failure::SiblingsTooLarge { .. } => {
             "replace the siblings with `put --update` or `dynamo-ctl conflict resolve`"

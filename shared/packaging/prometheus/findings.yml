@@ -78,7 +78,7 @@ groups:
         expr: max by (cluster, node, severity) (dynamo_finding{code="refuses",severity!="note",symptom="false"})
         for: 1m
         annotations:
-          summary: "A node is rejecting writes, usually because its disk is full."
+          summary: "A node is rejecting writes, usually because its disk is full or its data files were removed."
           runbook: dynamo-ctl explain refuses
       - alert: DynamoUncompared
         expr: max by (cluster, node, severity) (dynamo_finding{code="uncompared",severity!="note",symptom="false"})
@@ -186,7 +186,7 @@ groups:
         expr: max by (cluster, node, severity) (dynamo_finding{code="damaged-records",severity!="note",symptom="false"})
         for: 1m
         annotations:
-          summary: "A node found corrupt records on its disk."
+          summary: "A node found corrupt records, blocks or files on its disk."
           runbook: dynamo-ctl explain damaged-records
       - alert: DynamoComparisonOverdue
         expr: max by (cluster, node, severity) (dynamo_finding{code="comparison-overdue",severity!="note",symptom="false"})
@@ -368,3 +368,9 @@ groups:
         annotations:
           summary: "A zone responds to this host, but is cut off from the larger part of the cluster."
           runbook: dynamo-ctl explain zone-isolated
+      - alert: DynamoDataLoss
+        expr: max by (cluster, node, severity) (dynamo_finding{code="data-loss",severity!="note",symptom="false"})
+        for: 1m
+        annotations:
+          summary: "A node lost data while no intact replica was left to rebuild it from, so keys may be missing or outdated."
+          runbook: dynamo-ctl explain data-loss

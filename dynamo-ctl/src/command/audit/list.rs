@@ -10,7 +10,7 @@ use crate::units::since;
 /// How many lines are shown unless --limit says otherwise.
 const LINES: usize = 50;
 
-/// List administrative changes and refused requests.
+/// List administrative changes, mass deletions and refused requests.
 ///
 /// Each node logs every change request and refusal before it responds. This reads the logs of all members and
 /// of the nodes in the profile, and prints the newest entry last. Exits 3 if some logs cannot be read.

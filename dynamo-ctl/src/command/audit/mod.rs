@@ -1,9 +1,11 @@
 //! The subcommands of `dynamo-ctl audit`.
 
+mod deletion;
 mod line;
 mod list;
 mod read;
 
+pub(super) use self::deletion::record_deletion;
 use crate::verb::{Entry, group, verb};
 
 pub(super) const GROUP: Entry = group("audit", "Inspect the audit log", &[verb::<list::AuditList>("list")]);

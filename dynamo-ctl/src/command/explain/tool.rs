@@ -385,9 +385,9 @@ pub(super) const ENTRIES: &[Entry] = &[
     ),
     entry(
         "damage-left",
-        "Some corrupt records could not be restored from other replicas.",
-        "The corrupt records remain on disk and are not served.",
-        "Bring back any replicas that are down and retry. The node's log lists each corrupt record.",
+        "Some corrupt or missing data could not be restored from other replicas.",
+        "Corrupt records are not served. After a data loss, keys may be missing or outdated.",
+        "Bring back any replicas that are down and retry. For missing files or a data loss, follow `dynamo-ctl doctor`.",
     ),
     entry(
         "task-lost",

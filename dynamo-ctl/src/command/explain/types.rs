@@ -1,4 +1,4 @@
-//! Explains the errors of counters, sets and maps.
+//! Explains the errors of counters, sets, maps and scripts.
 
 use crate::command::explain::entry::{Entry, UNCHANGED, entry};
 
@@ -26,6 +26,12 @@ pub(super) const ENTRIES: &[Entry] = &[
         "The set or map would grow beyond 4,096 entries, or beyond 256KiB or the bucket's lower value limit.",
         UNCHANGED,
         "Remove members or fields, or spread them over several keys. Removals and merges are never refused.",
+    ),
+    entry(
+        "script-limit",
+        "A Lua script exceeded its limit of time, instructions or memory, or used a second key.",
+        UNCHANGED,
+        "Find it with `dynamo-ctl slowlog`, and do less in one script.",
     ),
     entry(
         "bucket-keeps-siblings",

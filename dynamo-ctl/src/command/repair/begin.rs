@@ -2,9 +2,11 @@
 
 use shared::wire::admin::{Admin, Done};
 use shared::wire::cluster::NodeView;
+use shared::wire::node::StoreIntegrity;
 use shared::wire::repair::{Task, TaskKind};
 
 use crate::command::op::wait::WaitArgs;
+use crate::command::repair::integrity;
 use crate::command::repair::scope::{Assignment, ScopeArgs, partly};
 use crate::command::repair::wait::wait;
 use crate::form::repair::{ScopeForm, TaskForm};
@@ -60,6 +62,8 @@ pub(super) async fn begin(
             Err(problem) => lines.push(TaskRow::failed(&node, problem)),
         }
     }
+    let (observer, verified) =
+        (members.observer().clone(), if kind == TaskKind::Verify { begun.clone() } else { Vec::new() });
     let ended = if how.wait && !begun.is_empty() {
         wait(app, members, kind, scope, begun, &how.progress, &mut lines).await?
     } else {
@@ -67,6 +71,15 @@ pub(super) async fn begin(
     };
     for line in &mut lines {
         line.form = line.task.as_ref().map(|task| TaskForm::new(task, &map));
+        if let Some(node) = verified
+            .iter()
+            .find(|node| node.node == line.id && matches!(line.outcome, Outcome::Done | Outcome::Incomplete))
+        {
+            match integrity::fetch(&observer, node).await {
+                Ok(integrity) => line.integrity = integrity,
+                Err(_) => line.outcome = Outcome::Silent,
+            }
+        }
     }
     let judged = judge(&lines);
     let is_left = !how.wait && lines.iter().any(|line| line.outcome == Outcome::Begun);
@@ -134,6 +147,8 @@ pub(crate) struct TaskRow {
     error: Option<String>,
     #[serde(skip)]
     problem: Option<Problem>,
+    /// Only after a verification has ended.
+    integrity: Option<StoreIntegrity>,
 }
 
 impl TaskRow {
@@ -147,6 +162,7 @@ impl TaskRow {
             code: None,
             error: None,
             problem: None,
+            integrity: None,
         }
     }
 
@@ -184,6 +200,9 @@ fn judge(lines: &[TaskRow]) -> Result<(), Problem> {
         let why = Problem::new(Exit::Partly, "task-lost", why);
         return Err(partly(gone.len(), lines.len(), "did not complete the task", &why)
             .try_this("run the command again; completed repairs are kept"));
+    }
+    for line in lines {
+        line.integrity.iter().try_for_each(|integrity| integrity::check(&line.node, integrity))?;
     }
     let tasks = || lines.iter().filter_map(|line| line.task.as_ref());
     let left: u64 = tasks().map(|task| task.damaged.saturating_sub(task.refilled)).sum();
@@ -233,9 +252,10 @@ impl Item for TaskRow {
         Column::new("RECORDS", |row| or_dash(row.form.as_ref().map(|form| form.records))),
         Column::new("BYTES", |row| or_dash(row.form.as_ref().map(|form| bytes_for_people(form.bytes)))),
         Column::new("FOUND", |row| {
-            let found = row.form.as_ref().map(|form| match &form.stalled {
-                Some(reason) => format!("{}; {reason}", form.found()),
-                None => form.found(),
+            let found = row.form.as_ref().map(|form| {
+                let mut parts = vec![form.found()];
+                parts.extend(row.integrity.iter().flat_map(integrity::describe).chain(form.stalled.clone()));
+                parts.join("; ")
             });
             or_dash(row.error.clone().or(found))
         }),

@@ -1,6 +1,7 @@
 //! The subcommands of `dynamo-ctl repair`.
 
 mod begin;
+mod integrity;
 mod quarantine;
 mod scope;
 mod start;

@@ -3,6 +3,7 @@
 use shared::wire::repair::TaskKind;
 
 use crate::command::repair::begin::{TaskArgs, TaskRow, begin};
+use crate::command::repair::integrity;
 use crate::command::repair::scope::ScopeArgs;
 use crate::prelude::*;
 
@@ -46,12 +47,18 @@ impl Verb for RepairStart {
 /// Each member verifies its record checksums and Merkle tree leaves, and corrects wrong leaves. A corrupt
 /// record is never served: it is logged and fetched again from another replica.
 ///
-/// Exits 3 if some nodes were unreachable or did not finish, and 10 if corrupt records could not be repaired.
-/// With --wait, exits 8 if the total wait exceeds --timeout.
+/// The result also counts the corrupt blocks and files that each node has found since it started.
+///
+/// Exits 3 if some nodes were unreachable or did not finish. With --wait, exits 10 if corrupt records could not
+/// be repaired, data files are missing or a data loss is unacknowledged, and 8 if the total wait exceeds
+/// --timeout.
 #[derive(Debug, Args)]
 pub(super) struct RepairVerify {
     #[command(flatten)]
     scope_args: ScopeArgs,
+    /// First clear the `data-loss` finding of these nodes. This restores nothing.
+    #[arg(long, conflicts_with_all = ["bucket", "partition"])]
+    acknowledge_loss: bool,
     #[command(flatten)]
     how: TaskArgs,
 }
@@ -61,10 +68,13 @@ impl Verb for RepairVerify {
     const EXAMPLES: &[&str] = &[
         "dynamo-ctl repair verify --wait",
         "dynamo-ctl repair verify --node node-3 --wait --progress plain",
-        "dynamo-ctl repair verify --wait -o json | jq '.items[] | select(.told.damaged > 0)'",
+        "dynamo-ctl repair verify --wait -o json | jq '.items[] | select(.told.damaged + .integrity.corruptions > 0)'",
     ];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
+        if self.acknowledge_loss {
+            integrity::acknowledge(app, &self.scope_args, self.how.dry_run).await?;
+        }
         begin(app, TaskKind::Verify, &self.scope_args, None, &self.how).await
     }
 }

@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 use std::str::FromStr;
 
-use shared::wire::admin::Done;
 use shared::wire::control::{Command, Query, Report};
 use shared::wire::options::TokenOptions;
 
-use crate::members::{strange, until_known};
+use crate::members::strange;
 use crate::prelude::*;
 
 /// Set or remove a token's rate limit.
@@ -16,8 +15,8 @@ use crate::prelude::*;
 /// Each node enforces the limit separately, also on open connections, and allows a burst of one second. Over
 /// the limit, HTTP returns 429 with Retry-After, and Redis returns TRYAGAIN.
 ///
-/// Each key counts as a request. Bulk HTTP requests are slowed to the rate. A multi-key Redis command runs
-/// whole, and the token is then refused until its average is back at the rate.
+/// Each key counts as a request. Bulk HTTP requests are slowed to the rate. A multi-key Redis command or a
+/// transaction runs whole, and the token is then refused until its average is back at the rate.
 #[derive(Debug, Args)]
 pub(super) struct TokenSet {
     /// The token's name.
@@ -87,12 +86,7 @@ impl Rate {
     pub(super) async fn apply(self, app: &mut App, members: &Members, name: &Name) -> Result<(), Stop> {
         let mut options = TokenOptions::default();
         options.requests_per_second = self.0;
-        let command = Command::SetToken { name: name.clone(), options };
-        let Done::Set { version } = members.command(app, &command).await? else {
-            return Err(strange().into());
-        };
-        until_known(app, members, version).await;
-        Ok(())
+        super::command(app, members, &Command::SetToken { name: name.clone(), options }).await
     }
 }
 

@@ -8,6 +8,7 @@
 //! | `quorums` | nodes die, and come back |
 //! | `change` | the ring changes, and a member is shut out |
 //! | `rot` | disks lose, keep and bring back what they should not |
+//! | `integrity` | data directories are removed, and the last copy of data is corrupted |
 //! | `zones` | a distant zone is drained, cut off and healed |
 //! | `clients`, `maintenance`, `network` | incidents that `dynamo-top` must name too, checked by `incident` |
 
@@ -16,6 +17,7 @@ mod change;
 mod clients;
 mod fixture;
 mod incident;
+mod integrity;
 mod maintenance;
 mod network;
 mod quorums;
@@ -55,6 +57,7 @@ fn every_finding_there_is_has_a_scene_that_provokes_it() {
         change::PROVOKES,
         quorums::PROVOKES,
         rot::PROVOKES,
+        integrity::PROVOKES,
         clients::PROVOKES,
         maintenance::PROVOKES,
         network::PROVOKES,

@@ -35,6 +35,7 @@ fn findings_of_disks() {
     brought_back(&mut fixture, &copied);
     damaged(&mut fixture);
     unreadable(&mut fixture);
+    fixture.gone(Check::DataLoss, None, &[]);
     fixture.end(PROVOKES);
 }
 
@@ -119,6 +120,7 @@ fn unreadable(fixture: &mut Fixture) {
     fixture.expect(0, &found.command);
     fixture.cluster.kill9(3);
     fixture.cluster.restart(3);
+    fixture.find(Check::DamagedRecords, Some("node-3"), &[]);
     fixture.gone(Check::StalledRepair, None, &[]);
     fixture.await_healthy();
     await_refilled(fixture);

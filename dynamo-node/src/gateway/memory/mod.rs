@@ -23,7 +23,7 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep, timeout};
 
 pub(super) use self::buffer::Buffer;
-pub(super) use self::pipeline::{AT_ONCE, Claim, Pipeline};
+pub(super) use self::pipeline::{AT_ONCE, Claim, Job, Pipeline};
 
 /// A request of this size is never refused, and no connection is evicted for holding this much.
 pub(super) const SMALL_BYTES: usize = 16 << 10;

@@ -1,10 +1,10 @@
-//! The running requests of one client. They run concurrently as far as their keys and the budget allow, and are answered in order.
+//! The unanswered requests of one client. They queue by key, run concurrently as far as the budget allows, and are answered in order.
 
-use std::collections::VecDeque;
+use std::collections::{HashMap, VecDeque};
 
 use bytes::Bytes;
-use futures_util::future::BoxFuture;
-use futures_util::stream::FuturesOrdered;
+use futures_util::future::{BoxFuture, ready};
+use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use shared::key::VALUE_BYTES_MAX_DEFAULT;
 
@@ -13,6 +13,9 @@ use crate::gateway::access::Access;
 
 /// Requests of one client that run at once.
 pub(in crate::gateway) const AT_ONCE: usize = 64;
+
+/// How far a client is read ahead of its oldest unanswered request.
+const UNANSWERED_MAX: usize = 1024;
 
 /// Replies wait for a client that reads only after it has sent everything, up to this many bytes.
 const UNREAD_BYTES_MAX: usize = 64 << 20;
@@ -34,39 +37,127 @@ impl Claim {
     pub(in crate::gateway) fn exclusive() -> Self {
         Self { key: None, access: Access::Read, returns_value: false }
     }
+}
 
-    fn conflicts_with(&self, other: &Self) -> bool {
-        self.key.is_none()
-            || other.key.is_none()
-            || (self.key == other.key && [self.access, other.access].contains(&Access::Write))
+/// The work of one request.
+pub(in crate::gateway) trait Job<T>: Sized + Send + 'static {
+    fn run(self) -> impl Future<Output = T> + Send + 'static;
+
+    /// How many of the first jobs in a key's queue can share their work. The first one writes.
+    fn batch_len<'a>(_queue: impl Iterator<Item = &'a Self> + Clone) -> usize {
+        1
+    }
+
+    /// Does the shared work. Returns what is left to run of each job, which joins no other batch.
+    fn run_batch(batch: Vec<Self>) -> impl Future<Output = Vec<Self>> + Send + 'static {
+        ready(batch)
     }
 }
 
-pub(in crate::gateway) struct Pipeline<T> {
-    running: FuturesOrdered<BoxFuture<'static, (T, Charge)>>,
-    /// Of each running request, with the bytes that it started with.
-    claims: VecDeque<(Claim, usize)>,
+impl<T: 'static> Job<T> for BoxFuture<'static, T> {
+    fn run(self) -> impl Future<Output = T> + Send + 'static {
+        self
+    }
+}
+
+struct Slot<T> {
+    claim: Claim,
+    charge: Charge,
+    reply: Option<T>,
+}
+
+/// A request's number, and its access to its key.
+type Ticket = (usize, Access);
+
+enum Progress<T, J> {
+    Reply(usize, T),
+    Batch(Vec<Ticket>, Vec<J>),
+}
+
+/// The unfinished requests for one key. Reads overlap, and a write runs alone.
+struct Queue<J> {
+    waiting: VecDeque<(Ticket, J)>,
+    running: usize,
+    /// Of the running requests.
+    access: Access,
+}
+
+impl<J> Queue<J> {
+    fn is_ready(&self) -> bool {
+        self.waiting.front().is_some_and(|((_, access), _)| {
+            self.running == 0 || (self.access, *access) == (Access::Read, Access::Read)
+        })
+    }
+
+    fn start_next<T: 'static>(&mut self) -> Option<BoxFuture<'static, Progress<T, J>>>
+    where
+        J: Job<T>,
+    {
+        let &((number, access), _) = self.waiting.front().filter(|_| self.is_ready())?;
+        (self.running, self.access) = (self.running + 1, access);
+        if access == Access::Write
+            && self.waiting.len() > 1
+            && let len @ 2.. = J::batch_len(self.waiting.iter().map(|(_, job)| job))
+        {
+            let (tickets, jobs) = self.waiting.drain(..len).unzip();
+            return Some(J::run_batch(jobs).map(|rest| Progress::Batch(tickets, rest)).boxed());
+        }
+        let (_, job) = self.waiting.pop_front()?;
+        Some(job.run().map(move |reply| Progress::Reply(number, reply)).boxed())
+    }
+}
+
+pub(in crate::gateway) struct Pipeline<T, J = BoxFuture<'static, T>> {
+    /// The unanswered requests, oldest first.
+    slots: VecDeque<Slot<T>>,
+    /// The number of the first slot.
+    first: usize,
+    /// The sum of the slots' charges.
+    held: usize,
+    /// How many slots may return a value.
+    with_values: usize,
+    queues: HashMap<Option<Bytes>, Queue<J>>,
+    /// The keys whose next request may be able to start.
+    ready: VecDeque<Option<Bytes>>,
+    running: FuturesUnordered<BoxFuture<'static, Progress<T, J>>>,
     /// A decaying maximum of the sizes of recent replies with values.
     reply_bytes: usize,
     size_of: fn(&T) -> usize,
 }
 
 impl<T: 'static> Pipeline<T> {
+    /// [`Self::push`] for a request that shares no work.
+    pub(in crate::gateway) fn start(
+        &mut self,
+        claim: Claim,
+        charge: Charge,
+        reply: impl Future<Output = T> + Send + 'static,
+    ) {
+        self.push(claim, charge, reply.boxed());
+    }
+}
+
+impl<T: 'static, J: Job<T>> Pipeline<T, J> {
     pub(in crate::gateway) fn new(size_of: fn(&T) -> usize) -> Self {
         Self {
-            running: FuturesOrdered::new(),
-            claims: VecDeque::new(),
+            slots: VecDeque::new(),
+            first: 0,
+            held: 0,
+            with_values: 0,
+            queues: HashMap::new(),
+            ready: VecDeque::new(),
+            running: FuturesUnordered::new(),
             reply_bytes: VALUE_BYTES_MAX_DEFAULT,
             size_of,
         }
     }
 
     pub(in crate::gateway) fn is_empty(&self) -> bool {
-        self.claims.is_empty()
+        self.slots.is_empty()
     }
 
-    /// Whether a request may start now; `charge` then includes its expected reply. A client that has read all its replies may always
-    /// start one, so a refusal never means waiting for other clients. `priority` overrides the one that follows from what is held.
+    /// Whether a request may be added now; `charge` then includes its expected reply. A client that has read all its replies may always
+    /// add one, so a refusal never means waiting for other clients. `priority` overrides the one that follows from what is held.
     pub(in crate::gateway) fn admit(
         &self,
         claim: &Claim,
@@ -77,41 +168,161 @@ impl<T: 'static> Pipeline<T> {
         if self.is_empty() && unread < SMALL_BYTES {
             return true;
         }
-        if self.claims.len() >= AT_ONCE
-            || self.claims.iter().any(|(earlier, _)| earlier.conflicts_with(claim))
-        {
+        if !self.has_slot_for(claim) {
             return false;
         }
         // The core copies a value into a record and into the messages to the replicas.
         let needed =
             OVERHEAD_BYTES + 2 * charge.bytes() + if claim.returns_value { self.reply_bytes } else { 0 };
-        let held = unread + self.claims.iter().map(|(_, bytes)| bytes).sum::<usize>();
+        let held = unread + self.held;
         held < UNREAD_BYTES_MAX
             && charge.try_add(needed, priority.unwrap_or(Priority::of_holder(held + needed)))
     }
 
-    pub(in crate::gateway) fn start(
-        &mut self,
-        claim: Claim,
-        charge: Charge,
-        reply: impl Future<Output = T> + Send + 'static,
-    ) {
-        self.claims.push_back((claim, charge.bytes()));
-        let size_of = self.size_of;
-        let charged = reply.map(move |reply| {
-            charge.set(size_of(&reply));
-            (reply, charge)
-        });
-        self.running.push_back(charged.boxed());
+    fn has_slot_for(&self, claim: &Claim) -> bool {
+        // The size of a value is only estimated, so few of them may be outstanding.
+        (!claim.returns_value || self.with_values < AT_ONCE)
+            && self.slots.len() < UNANSWERED_MAX
+            && self.slots.front().is_none_or(|first| first.claim.key.is_some() && claim.key.is_some())
+            && (self.queues.len() < AT_ONCE || self.queues.contains_key(&claim.key))
     }
 
-    /// The next reply; `None` if nothing is running. It is safe to cancel.
+    /// Adds an admitted request. It starts only in [`Self::next`], so that those added meanwhile can share its work.
+    pub(in crate::gateway) fn push(&mut self, claim: Claim, charge: Charge, job: J) {
+        let empty = Queue { waiting: VecDeque::new(), running: 0, access: Access::Read };
+        let queue = self.queues.entry(claim.key.clone()).or_insert(empty);
+        queue.waiting.push_back(((self.first.wrapping_add(self.slots.len()), claim.access), job));
+        if queue.waiting.len() == 1 && queue.is_ready() {
+            self.ready.push_back(claim.key.clone());
+        }
+        self.held += charge.bytes();
+        self.with_values += usize::from(claim.returns_value);
+        self.slots.push_back(Slot { claim, charge, reply: None });
+    }
+
+    /// The next reply; `None` if all requests are answered. It is safe to cancel.
     pub(in crate::gateway) async fn next(&mut self) -> Option<T> {
-        let (reply, charge) = self.running.next().await?;
-        let is_sample = self.claims.pop_front().is_some_and(|(claim, _)| claim.returns_value);
-        if is_sample {
+        while self.slots.front()?.reply.is_none() {
+            self.start_ready();
+            let progress = self.running.next().await?;
+            self.record(progress).expect("a running request has a slot and a queue");
+        }
+        let Slot { claim, charge, reply } = self.slots.pop_front()?;
+        (self.first, self.held) = (self.first.wrapping_add(1), self.held - charge.bytes());
+        if claim.returns_value {
+            self.with_values -= 1;
             self.reply_bytes = charge.bytes().max(self.reply_bytes - self.reply_bytes / 4);
         }
-        Some(reply)
+        if self.is_empty() {
+            self.slots.shrink_to(AT_ONCE);
+        }
+        reply
+    }
+
+    fn start_ready(&mut self) {
+        while self.running.len() < AT_ONCE
+            && let Some(key) = self.ready.pop_front()
+        {
+            let Some(queue) = self.queues.get_mut(&key) else { continue };
+            self.running.extend(queue.start_next());
+            if queue.is_ready() {
+                self.ready.push_back(key);
+            }
+        }
+    }
+
+    fn record(&mut self, progress: Progress<T, J>) -> Option<()> {
+        let number = match &progress {
+            Progress::Reply(number, _) => *number,
+            Progress::Batch(tickets, _) => tickets.first()?.0,
+        };
+        let slot = self.slots.get_mut(number.wrapping_sub(self.first))?;
+        let queue = self.queues.get_mut(&slot.claim.key)?;
+        let was_ready = queue.is_ready();
+        queue.running -= 1;
+        match progress {
+            Progress::Reply(_, reply) => {
+                let bytes = (self.size_of)(&reply);
+                self.held = self.held - slot.charge.bytes() + bytes;
+                slot.charge.set(bytes);
+                slot.reply = Some(reply);
+            }
+            Progress::Batch(tickets, rest) => {
+                tickets.into_iter().zip(rest).rev().for_each(|request| queue.waiting.push_front(request));
+            }
+        }
+        if queue.running == 0 && queue.waiting.is_empty() {
+            self.queues.remove(&slot.claim.key);
+        } else if queue.is_ready() && !was_ready {
+            self.ready.push_front(slot.claim.key.clone());
+        }
+        Some(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::{Arc, Mutex};
+
+    use futures_util::future::pending;
+    use tokio::sync::oneshot;
+
+    use super::super::Pool;
+    use super::*;
+
+    fn claim(key: &str, access: Access) -> Claim {
+        Claim { key: Some(key.to_owned().into()), access, returns_value: access == Access::Read }
+    }
+
+    #[test]
+    fn a_request_waits_only_for_its_own_key_and_replies_stay_in_order() {
+        use Access::{Read, Write};
+        let (pool, started) = (Pool::new(1 << 30), Arc::new(Mutex::new(Vec::new())));
+        let (mut pipeline, mut gates) = (Pipeline::<usize>::new(|_| 1), HashMap::new());
+        let requests =
+            [("a", Write), ("a", Read), ("a", Read), ("a", Write), ("a", Read), ("b", Write), ("b", Write)];
+        for (number, (key, access)) in requests.into_iter().enumerate() {
+            let (claim, charge, started) = (claim(key, access), pool.charge(), Arc::clone(&started));
+            assert!(pipeline.admit(&claim, &charge, 0, None));
+            let (gate, opened) = oneshot::channel::<()>();
+            gates.insert(number, gate);
+            pipeline.start(claim, charge, async move {
+                started.lock().unwrap().push(number);
+                opened.map(|_| number).await
+            });
+        }
+        assert!(!pipeline.admit(&Claim::exclusive(), &pool.charge(), 0, None));
+        // Returns what starts and what is answered when these requests finish.
+        let mut finish = |numbers: &[usize]| {
+            gates.retain(|number, _| !numbers.contains(number));
+            let replies: Vec<_> = (0..20).filter_map(|_| pipeline.next().now_or_never().flatten()).collect();
+            (std::mem::take(&mut *started.lock().unwrap()), replies)
+        };
+        assert_eq!(finish(&[]), (vec![0, 5], vec![]));
+        assert_eq!(finish(&[5, 6]), (vec![6], vec![]));
+        assert_eq!(finish(&[0]), (vec![1, 2], vec![0]));
+        assert_eq!(finish(&[2]), (vec![], vec![]));
+        assert_eq!(finish(&[1]), (vec![3], vec![1, 2]));
+        assert_eq!(finish(&[3, 4]), (vec![4], vec![3, 4, 5, 6]));
+        assert_eq!(pool.used(), 0);
+    }
+
+    #[test]
+    fn waiting_requests_are_limited_in_number_and_by_the_budget() {
+        let admitted = |budget, keys: usize, access| {
+            let (pool, mut pipeline) = (Pool::new(budget), Pipeline::<()>::new(|()| 0));
+            pipeline.reply_bytes = 0;
+            for number in 0..2 * UNANSWERED_MAX {
+                let (claim, charge) = (claim(&(number % keys).to_string(), access), pool.charge());
+                if pipeline.admit(&claim, &charge, 0, None) {
+                    pipeline.start(claim, charge, pending());
+                }
+            }
+            pipeline.slots.len()
+        };
+        assert_eq!(admitted(1 << 30, 1, Access::Write), UNANSWERED_MAX);
+        assert_eq!(admitted(1 << 30, 1, Access::Read), AT_ONCE);
+        assert_eq!(admitted(1 << 30, usize::MAX, Access::Write), AT_ONCE);
+        assert_eq!(admitted(8 * OVERHEAD_BYTES, 1, Access::Write), 8);
     }
 }

@@ -27,7 +27,7 @@ const OTHER_COMMANDS: &str = "bitcount bitpos blmove blmpop brpoplpush bzpopmax 
 /// The codes that error replies carry in brackets.
 const CODES: &str = "bad-quorum bucket-keeps-siblings busy collection-too-large conflict context-foreign context-forged \
     deadline-passed full left malformed no-majority not-authorised outcome-unknown partition-unreachable quorum-not-met rate-limited \
-    refused siblings-too-large stopping store-failed too-many-siblings unknown-bucket value-too-long waiting";
+    refused script-limit siblings-too-large stopping store-failed too-many-siblings unknown-bucket value-too-long waiting";
 
 fn find(list: &'static str, word: &[u8]) -> Option<&'static str> {
     list.split(' ').find(|known| known.as_bytes().eq_ignore_ascii_case(word))
@@ -39,17 +39,26 @@ fn cost(request: &Request) -> u32 {
     u32::try_from(keys.max(1)).unwrap_or(u32::MAX)
 }
 
-/// Refuses a data command that is over the rate limit. Commands are charged when they are read, so the limit can discard a
-/// transaction but never cuts an `EXEC` short.
-pub(super) fn throttle(database: &Database, request: &mut Request) {
-    if request.command.as_ref().is_ok_and(|command| !matches!(command.run, Run::Session(_)))
-        && let Err(limited) = database.caller.charge(&database.backend, cost(request))
-    {
-        request.command = Err(Error(format!("TRYAGAIN {limited} [{}]", code::RATE_LIMITED)));
+/// Refuses a data command that is over the rate limit. The first one of a transaction decides for all, and the others
+/// become debt. Otherwise a transaction with more commands than the rate could never run.
+pub(super) fn throttle(session: &mut Session, request: &mut Request) {
+    if !request.command.as_ref().is_ok_and(|command| !matches!(command.run, Run::Session(_))) {
+        return;
     }
+    let (Database { caller, backend, .. }, cost) = (&*session.database, cost(request));
+    let admission = match session.admission.take().filter(|_| session.transaction.is_some()) {
+        Some(admission) => admission.map(|()| caller.add_cost(backend, cost as usize)),
+        None => caller
+            .charge(backend, cost)
+            .map_err(|limited| Error(format!("TRYAGAIN {limited} [{}]", code::RATE_LIMITED))),
+    };
+    if let Err(error) = &admission {
+        request.command = Err(error.clone());
+    }
+    session.admission = Some(admission);
 }
 
-/// A command that has started.
+/// A command that has been dispatched.
 pub(super) struct Running {
     database: Arc<Database>,
     name: &'static str,
@@ -57,7 +66,8 @@ pub(super) struct Running {
     index: Option<usize>,
     is_rejected: bool,
     cost: u32,
-    began: Instant,
+    /// `None` while it waits for earlier commands.
+    began: Option<Instant>,
 }
 
 impl Running {
@@ -74,7 +84,7 @@ impl Running {
             index: found.map(|(index, _)| index),
             is_rejected: request.command.is_err(),
             cost: cost(request),
-            began: Instant::now(),
+            began: None,
         }
     }
 
@@ -88,10 +98,15 @@ impl Running {
         }
     }
 
+    pub(super) fn begin(&mut self) {
+        self.began.get_or_insert_with(Instant::now);
+    }
+
     pub(super) fn end(self, outcome: &Outcome) {
         let stats = &self.database.backend.stats;
         if let Some(command) = self.index.and_then(|index| stats.by_command.get(index)) {
-            command.record(self.began.elapsed(), self.is_rejected, outcome.is_err());
+            let elapsed = self.began.map(|began| began.elapsed()).unwrap_or_default();
+            command.record(elapsed, self.is_rejected, outcome.is_err());
         }
         let error = first_error(self.name, outcome).and_then(|Error(text)| {
             stats.errors.fetch_add(1, Relaxed);
@@ -113,7 +128,7 @@ fn first_error<'a>(command: &str, outcome: &'a Outcome) -> Option<&'a Error> {
 }
 
 /// `None` if the error is part of normal use, or repeats an earlier one.
-fn error_code(command: &str, text: &str) -> Option<&'static str> {
+pub(super) fn error_code(command: &str, text: &str) -> Option<&'static str> {
     let bracketed = || find(CODES, text.rsplit_once('[')?.1.split_once(']')?.0.as_bytes());
     Some(match text.split(' ').next()? {
         "WRONGPASS" => code::UNAUTHENTICATED,

@@ -28,7 +28,6 @@ pub(super) fn check(database: &Database, command: &Command, words: &[Bytes]) -> 
     match (command.name, words) {
         // The permissions of the queued commands were checked for the present caller.
         ("auth" | "hello", _) => Err(Error::new("Command not allowed inside a transaction")),
-        ("watch", _) => Err(Error::new("WATCH inside MULTI is not allowed")),
         ("dynamo.set", [_, _, value, ..]) => strings::parse_set_with_context(words).and(fits(value)),
         _ if matches!(command.run, Run::Script) => eval::split(words).map(drop),
         _ if matches!(command.run, Run::Key(_) | Run::Keys(..)) => command

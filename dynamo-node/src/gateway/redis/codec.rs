@@ -28,6 +28,16 @@ pub(super) enum Reply {
     Map(Vec<(Bytes, Reply)>),
     /// An array of pairs in RESP3, and a flat one in RESP2.
     Pairs(Vec<(Bytes, Reply)>),
+    /// A string in RESP2.
+    Double(String),
+    /// A string in RESP2. It has no line breaks.
+    BigNumber(String),
+    /// A format and a text. Only the text in RESP2.
+    Verbatim([u8; 3], Bytes),
+    /// A script's set, whose members have any type.
+    MixedSet(Vec<Reply>),
+    /// A script's map, whose keys have any type. Keys and values alternate.
+    MixedMap(Vec<Reply>),
 }
 
 pub(super) const OK: Reply = Reply::Status("OK");
@@ -42,9 +52,13 @@ impl Reply {
     fn size(&self) -> usize {
         size_of::<Self>()
             + match self {
-                Self::Bulk(bytes) => bytes.len(),
-                Self::Line(text) | Self::Error(Error(text)) => text.len(),
-                Self::Array(all) => all.iter().map(Self::size).sum(),
+                Self::Bulk(bytes) | Self::Verbatim(_, bytes) => bytes.len(),
+                Self::Line(text) | Self::Double(text) | Self::BigNumber(text) | Self::Error(Error(text)) => {
+                    text.len()
+                }
+                Self::Array(all) | Self::MixedSet(all) | Self::MixedMap(all) => {
+                    all.iter().map(Self::size).sum()
+                }
                 Self::Set(members) => members.iter().map(|member| size_of::<Bytes>() + member.len()).sum(),
                 Self::Map(all) | Self::Pairs(all) => {
                     all.iter().map(|(name, value)| size_of::<Bytes>() + name.len() + value.size()).sum()
@@ -77,6 +91,17 @@ impl Error {
 
     pub(super) fn arity(command: &str) -> Self {
         Self::new(format_args!("wrong number of arguments for '{command}' command"))
+    }
+
+    /// Whether a valid command met a limit that Redis does not have.
+    pub(super) fn is_limit(&self) -> bool {
+        ["[collection-too-large]", "[value-too-long]", "[bucket-keeps-siblings]", "[script-limit]"]
+            .iter()
+            .any(|code| self.0.ends_with(code))
+    }
+
+    pub(super) fn is_over_quota(&self) -> bool {
+        self.0.starts_with("OOM ")
     }
 
     pub(super) fn wrong_type() -> Self {
@@ -137,13 +162,32 @@ pub(super) fn encode(output: &mut Buffer, outcome: Outcome, is_resp3: bool) {
         Ok(Reply::Integer(number)) => line(':', &number),
         Ok(Reply::Null | Reply::NullArray) if is_resp3 => line('_', &""),
         Ok(Reply::Null) => line('$', &-1),
-        Ok(Reply::Bulk(bytes)) => {
+        Ok(Reply::Double(digits)) if is_resp3 => line(',', &digits),
+        Ok(Reply::BigNumber(digits)) if is_resp3 => line('(', &digits),
+        Ok(Reply::Double(digits) | Reply::BigNumber(digits)) => {
+            encode(output, Ok(Reply::text(digits)), is_resp3);
+        }
+        Ok(Reply::Verbatim(format, bytes)) if is_resp3 => {
+            line('=', &(format.len() + 1 + bytes.len()));
+            for part in [&format[..], b":", &bytes[..], b"\r\n"] {
+                output.extend(part);
+            }
+        }
+        Ok(Reply::Bulk(bytes) | Reply::Verbatim(_, bytes)) => {
             line('$', &bytes.len());
             output.extend(&bytes);
             output.extend(b"\r\n");
         }
         Ok(Reply::NullArray) => line('*', &-1),
-        Ok(Reply::Array(all)) => {
+        Ok(Reply::MixedSet(all)) if is_resp3 => {
+            line('~', &all.len());
+            all.into_iter().for_each(|reply| encode(output, Ok(reply), is_resp3));
+        }
+        Ok(Reply::MixedMap(all)) if is_resp3 => {
+            line('%', &(all.len() / 2));
+            all.into_iter().for_each(|reply| encode(output, Ok(reply), is_resp3));
+        }
+        Ok(Reply::Array(all) | Reply::MixedSet(all) | Reply::MixedMap(all)) => {
             line('*', &all.len());
             all.into_iter().for_each(|reply| encode(output, Ok(reply), is_resp3));
         }

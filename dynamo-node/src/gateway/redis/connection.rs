@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use futures_util::FutureExt;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::time::{Instant, interval, sleep};
 
@@ -14,6 +13,7 @@ use super::accounting::{Running, throttle};
 use super::codec::{self, BYTES_MAX, Error, Outcome};
 use super::decoder::{Decoded, Decoder, Request};
 use super::session::Session;
+use super::task::Task;
 use crate::gateway::access::Caller;
 use crate::gateway::backend::Backend;
 use crate::gateway::memory::{
@@ -32,7 +32,7 @@ struct Connection<'a> {
     session: Session,
     input: Buffer,
     decoder: Decoder,
-    running: Pipeline<Outcome>,
+    running: Pipeline<Outcome, Task>,
     output: Buffer,
     /// When the client last began a command or took a reply.
     active: Instant,
@@ -161,9 +161,9 @@ impl Connection<'_> {
             let running = Running::new(&self.session, &request);
             let Request { name, command, arguments, charge } = request;
             self.session.verify(&name, &arguments).await;
-            let reply = self.session.dispatch(&name, command, arguments);
+            let work = self.session.dispatch(&name, command, arguments);
             running.publish(&self.session);
-            self.running.start(claim, charge, reply.inspect(move |outcome| running.end(outcome)));
+            self.running.push(claim, charge, Task { work, running });
         }
     }
 
@@ -173,7 +173,7 @@ impl Connection<'_> {
             let before = self.input.len();
             match self.decoder.next(&mut self.input, self.session.is_known()) {
                 Ok(Decoded::Request(mut request)) => {
-                    throttle(&self.session.database, &mut request);
+                    throttle(&mut self.session, &mut request);
                     self.backend.stats.commands.fetch_add(1, Relaxed);
                     return Some(request);
                 }

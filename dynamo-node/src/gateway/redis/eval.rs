@@ -7,13 +7,16 @@ use bytes::Bytes;
 use dynamo_core::update::Draft;
 use shared::id::Name;
 use shared::key::Key;
+use shared::wire::clients::Credential;
 
+use super::accounting::error_code;
 use super::call::Combine;
-use super::codec::{Error, Outcome, Reply, integer};
+use super::codec::{self, Error, Outcome, Reply, integer};
 use super::database::{Database, key_of};
 use super::optimistic::{self, Step};
 use super::table::{self, Command};
 use super::{lua, scripts, server};
+use crate::clients::Operation;
 use crate::gateway::access::Access;
 
 /// How often a script is restarted on a key that it did not declare first. A key that contains the time can change in between.
@@ -95,17 +98,29 @@ impl Eval {
             let outcomes = optimistic::run(&self.database, &key, vec![Step::Script(eval)], None).await?;
             return Ok(Combine::Last.of(outcomes.into_iter().flatten()));
         }
-        self.load().await?;
-        let mut draft = self.database.draft(None)?;
-        self.database.backend.scripts.on_worker(move || eval.evaluate(None, &mut draft)).await
+        let database = &self.database;
+        let running = async {
+            self.load().await?;
+            let mut draft = database.draft(None)?;
+            database
+                .backend
+                .scripts
+                .workers
+                .run(&credential(database), move |_| eval.evaluate(None, &mut draft))
+                .await
+        };
+        timed(database, None, running, |outcome| outcome.as_ref().err()).await
     }
 
     /// Blocks while the script runs. An error leaves `draft` unchanged.
     pub(super) fn evaluate(&self, key: Option<&Key>, draft: &mut Draft) -> Outcome {
         let (mut changed, mut has_used_key) = (draft.clone(), false);
         self.replace_wanted(None);
-        let reply =
-            lua::run(self.source.get().ok_or_else(no_script)?, &self.keys, &self.arguments, &mut |words| {
+        let reply = lua::run(
+            self.source.get().ok_or_else(no_script)?,
+            &self.keys,
+            &self.arguments,
+            &mut |words, reserve| {
                 let (command, words) = match self.command(words) {
                     Ok(found) => found,
                     Err(error) => return Ok(Err(error)),
@@ -118,8 +133,13 @@ impl Eval {
                     }
                     has_used_key = true;
                 }
-                Ok(call(&self.database.name, command, words, &mut changed))
-            })?;
+                match call(&self.database.name, command, words, &mut changed, reserve) {
+                    // Redis has no such limits, so a script that ignores errors does not expect to commit without this command.
+                    Err(error) if error.is_limit() => Err(error),
+                    outcome => Ok(outcome),
+                }
+            },
+        )?;
         *draft = changed;
         Ok(reply)
     }
@@ -142,7 +162,33 @@ impl Eval {
     }
 }
 
-fn call(bucket: &Name, command: &Command, words: &[Bytes], draft: &mut Draft) -> Outcome {
+/// Whose share of the workers and of the stored scripts a connection uses.
+pub(super) fn credential(database: &Database) -> Credential {
+    database.caller.meter.tally().id.credential.clone()
+}
+
+/// Records a script, with all its waiting, in the client's latency and the slow log.
+pub(super) async fn timed<T>(
+    database: &Database,
+    key: Option<&Key>,
+    running: impl Future<Output = Result<T, Error>>,
+    error_in: fn(&T) -> Option<&Error>,
+) -> Result<T, Error> {
+    let bucket = database.bucket().ok().flatten().map(|bucket| bucket.id);
+    let operation = Operation::begin_script(&database.caller.meter, bucket, key.cloned());
+    let result = running.await;
+    let error = result.as_ref().map_or_else(Some, error_in);
+    operation.end_script(error.and_then(|Error(text)| error_code("eval", text)));
+    result
+}
+
+fn call(
+    bucket: &Name,
+    command: &Command,
+    words: &[Bytes],
+    draft: &mut Draft,
+    reserve: &mut lua::Reserve<'_>,
+) -> Outcome {
     match command.name {
         "ping" | "echo" => server::ping(words),
         "time" => {
@@ -151,7 +197,13 @@ fn call(bucket: &Name, command: &Command, words: &[Bytes], draft: &mut Draft) ->
         }
         _ => {
             let (calls, combine) = command.calls(words)?;
-            combine.of(calls.iter().map(|(key, call)| call.apply(bucket, key, draft)))
+            let mut outcomes = Vec::with_capacity(calls.len());
+            for (key, call) in &calls {
+                let outcome = call.apply(bucket, key, draft);
+                reserve(codec::size(&outcome))?;
+                outcomes.push(outcome);
+            }
+            combine.of(outcomes.into_iter())
         }
     }
 }
@@ -162,6 +214,6 @@ fn no_script() -> Error {
 
 fn other_key(key: &Key) -> Error {
     Error::new(format_args!(
-        "a script on a second key ({key}) is not supported, and it wrote nothing; use one key, which inside MULTI must be KEYS[1]"
+        "a script on a second key ({key}) is not supported, and it wrote nothing; use one key, which inside MULTI must be KEYS[1] [script-limit]"
     ))
 }

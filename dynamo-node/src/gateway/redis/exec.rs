@@ -193,7 +193,7 @@ impl Group {
                 return database.read(key, &calls).await.map(Some);
             }
             if let Some(bucket) = database.existing_bucket().await? {
-                let mode = expected.map_or(Mode::Convergent, Mode::IfVersion);
+                let mode = expected.map_or(Mode::Transaction, Mode::IfVersion);
                 match database.update(bucket, key, &calls, mode).await {
                     // Too large for one update, so it is evaluated here.
                     Err(Failure::ValueTooLong { .. }) => {}

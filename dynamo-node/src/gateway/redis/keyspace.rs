@@ -190,13 +190,13 @@ async fn page(database: &Database, cursor: u64, count: u32) -> Result<(u64, Vec<
 }
 
 pub(super) async fn flush(database: &Database, words: &[Bytes]) -> Outcome {
-    empty(slice::from_ref(database), words).await
+    empty("FLUSHDB", slice::from_ref(database), words).await
 }
 
 pub(super) async fn flush_all(database: &Database, words: &[Bytes]) -> Outcome {
     let all: Vec<_> =
         (0..count_of(&database.backend.config)).filter_map(|number| database.other(number)).collect();
-    empty(&all, words).await
+    empty("FLUSHALL", &all, words).await
 }
 
 pub(super) fn check_flush(databases: &[Database], words: &[Bytes]) -> Result<(), Error> {
@@ -205,6 +205,7 @@ pub(super) fn check_flush(databases: &[Database], words: &[Bytes]) -> Result<(),
     }
     for database in databases {
         database.may(Access::Write)?;
+        database.caller.may_flush(&database.backend)?;
         if !database.is_own() {
             let name = &database.name;
             return Err(Error::new(format_args!(
@@ -216,10 +217,10 @@ pub(super) fn check_flush(databases: &[Database], words: &[Bytes]) -> Result<(),
     Ok(())
 }
 
-async fn empty(databases: &[Database], words: &[Bytes]) -> Outcome {
+async fn empty(command: &str, databases: &[Database], words: &[Bytes]) -> Outcome {
     check_flush(databases, words)?;
     let mut has_begun = false;
-    match delete_listed(databases, &mut has_begun).await {
+    match empty_each(command, databases, &mut has_begun).await {
         Err(Error(why)) if has_begun => {
             Err(Error(format!("{why}; the flush is incomplete: some keys may be deleted already")))
         }
@@ -227,17 +228,37 @@ async fn empty(databases: &[Database], words: &[Bytes]) -> Outcome {
     }
 }
 
-async fn delete_listed(databases: &[Database], has_begun: &mut bool) -> Outcome {
+async fn empty_each(command: &str, databases: &[Database], has_begun: &mut bool) -> Outcome {
     for database in databases {
         let Some(bucket) = database.existing_bucket().await? else { continue };
-        let mut walk = Walk::new(&database.backend, bucket.id, None)?;
-        while let Some(keys) = next_keys(database, &mut walk, KEYS_PAGE_MAX).await? {
-            *has_begun |= !keys.is_empty();
-            database.caller.add_cost(&database.backend, keys.len());
-            delete_all(database, &keys).await?;
+        let Database { backend, caller, name, .. } = database;
+        let (walk, mut deleted) = (Walk::new(backend, bucket.id, None)?, 0);
+        let entry = backend.auditor().flush_starting(&caller.for_audit(backend), command, name).await;
+        let result = delete_listed(database, walk, has_begun, &mut deleted).await;
+        if let Some(entry) = entry {
+            let error = result.as_ref().err().map(|Error(why)| why.as_str());
+            backend.auditor().flush_ended(entry, deleted, error).await;
         }
+        result?;
     }
     Ok(OK)
+}
+
+async fn delete_listed(
+    database: &Database,
+    mut walk: Walk,
+    has_begun: &mut bool,
+    deleted: &mut u64,
+) -> Result<(), Error> {
+    while let Some(keys) = next_keys(database, &mut walk, KEYS_PAGE_MAX).await? {
+        for keys in keys.chunks(AT_ONCE) {
+            *has_begun = true;
+            database.caller.add_cost(&database.backend, keys.len());
+            database.caller.meter.count(keys.len() as u64, None);
+            *deleted += delete_all(database, keys).await? as u64;
+        }
+    }
+    Ok(())
 }
 
 pub(super) fn pattern(word: &[u8]) -> Result<&[u8], Error> {

@@ -6,10 +6,11 @@
 //! | `decoder`, `inline`, `codec` | read commands and write replies |
 //! | `table` | lists the commands |
 //! | `session` | dispatches a command, and serves those about the connection |
+//! | `task` | runs a dispatched command, in one update with its neighbours if possible |
 //! | `transaction`, `check` | the queue of `MULTI`, and what keeps a command out of it |
 //! | `exec`, `watch` | run a transaction, key by key |
 //! | `call`, `route` | a command as operations on one key, and whether they need consensus |
-//! | `eval`, `scripts`, `lua`, `optimistic` | scripts: their commands, storage, sandbox and commit |
+//! | `eval`, `scripts`, `lua`, `workers`, `optimistic` | scripts: their commands, storage, sandbox, threads and commit |
 //! | `server`, `info`, `diagnostics` | commands about the server |
 //! | `accounting` | counts commands, and applies rate limits |
 //! | `strings`, `collections`, `expiry`, `keyspace` | commands about a `database` |
@@ -39,8 +40,10 @@ mod server;
 mod session;
 mod strings;
 mod table;
+mod task;
 mod transaction;
 mod watch;
+mod workers;
 
 pub(super) use self::connection::serve;
 pub(super) use self::scripts::Scripts;

@@ -1,10 +1,11 @@
 //! Runs what the core cannot evaluate: reads a key, evaluates the steps here, and commits if the key is unchanged.
 //!
-//! Jobs that wait for the same key share one read and one commit, so only nodes compete, not clients. A lost commit returns the new
-//! contents while the winner pauses and has to read again, so the nodes take turns.
+//! One credential's jobs for the same key share one read and one commit, so its clients do not compete. After a lost commit
+//! the key is reserved, which holds back other writers until the next.
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
+use std::slice;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -12,6 +13,7 @@ use dynamo_core::update::{Change, Draft};
 use shared::error::Failure;
 use shared::id::{BucketId, Name};
 use shared::key::Key;
+use shared::wire::clients::Credential;
 use shared::wire::update::{Update, Version};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
@@ -20,7 +22,9 @@ use super::AT_ONCE;
 use super::call::Call;
 use super::codec::{self, Error, Outcome};
 use super::database::Database;
-use super::eval::Eval;
+use super::eval::{Eval, credential, timed};
+use super::transaction::abort_at_limit;
+use super::workers::Worker;
 use crate::clients::Meter;
 use crate::gateway::backend::{Backend, Bucket, METER, unexpected_response};
 use crate::gateway::memory::Charge;
@@ -28,8 +32,8 @@ use crate::gateway::memory::Charge;
 /// A job is not evaluated again after this time.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// After committing to a busy key, a node pauses for a random time up to so many commits. The node nearest to the proposer would
-/// otherwise always win.
+/// Without reservations, a node that has committed to a busy key pauses for a random time up to so many commits. The node
+/// nearest to the proposer would otherwise always win.
 const PAUSE_COMMITS_MAX: f64 = 3.0;
 const PAUSE_MAX: Duration = Duration::from_millis(500);
 
@@ -60,22 +64,30 @@ struct Job {
     held: Charge,
 }
 
-/// The waiting jobs of each key that has a running task.
+/// Credentials have separate queues, so that none waits for the slow scripts of another.
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct QueueId {
+    bucket: BucketId,
+    key: Key,
+    credential: Credential,
+}
+
+/// The queues that have a running task.
 #[derive(Default)]
-pub(super) struct Queues(Mutex<HashMap<(BucketId, Key), Waiting>>);
+pub(super) struct Queues(Mutex<HashMap<QueueId, Waiting>>);
 
 impl Queues {
-    fn lock(&self) -> MutexGuard<'_, HashMap<(BucketId, Key), Waiting>> {
+    fn lock(&self) -> MutexGuard<'_, HashMap<QueueId, Waiting>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn has_waiting(&self, bucket: BucketId, key: &Key) -> bool {
-        self.lock().get(&(bucket, key.clone())).is_some_and(|waiting| !waiting.is_empty())
+    fn has_waiting(&self, id: &QueueId) -> bool {
+        self.lock().get(id).is_some_and(|waiting| !waiting.is_empty())
     }
 
-    fn next_batch(&self, bucket: BucketId, key: &Key) -> Option<Waiting> {
+    fn next_batch(&self, id: &QueueId) -> Option<Waiting> {
         let mut queues = self.lock();
-        let Entry::Occupied(mut queue) = queues.entry((bucket, key.clone())) else { return None };
+        let Entry::Occupied(mut queue) = queues.entry(id.clone()) else { return None };
         let count = queue.get().len().min(AT_ONCE);
         if count == 0 {
             queue.remove();
@@ -92,7 +104,19 @@ pub(super) async fn run(
     steps: Vec<Step>,
     expected: Option<Version>,
 ) -> JobResult {
-    let backend = &database.backend;
+    let has_script = steps.iter().any(|step| step.call().is_none());
+    let running = Box::pin(submit(database, key, steps, expected));
+    if !has_script {
+        return running.await;
+    }
+    timed(database, Some(key), running, |outcomes| {
+        outcomes.iter().flatten().find_map(|outcome| outcome.as_ref().err())
+    })
+    .await
+}
+
+async fn submit(database: &Database, key: &Key, steps: Vec<Step>, expected: Option<Version>) -> JobResult {
+    let (backend, credential) = (&database.backend, credential(database));
     backend.check_updates()?;
     for step in &steps {
         if let Step::Script(eval) = step {
@@ -112,43 +136,57 @@ pub(super) async fn run(
     // Only a write creates the bucket.
     if database.existing_bucket().await?.is_none()
         && let (mut results, None) =
-            evaluate(backend, vec![Arc::clone(&job)], database.draft(None)?, Version::absent()).await?
+            evaluate(backend, &credential, vec![Arc::clone(&job)], database.draft(None)?, Version::absent())
+                .await?
     {
         return results.pop().ok_or_else(unexpected_response)?;
     }
     let bucket = database.bucket_to_write().await?;
     let (reply, replied) = oneshot::channel();
+    let id = QueueId { bucket: bucket.id, key: key.clone(), credential };
     let start = || {
-        tokio::spawn(serve(Arc::clone(backend), bucket, key.clone()));
+        tokio::spawn(serve(Arc::clone(backend), bucket, id.clone()));
         Waiting::new()
     };
-    backend
-        .scripts
-        .queues
-        .lock()
-        .entry((bucket.id, key.clone()))
-        .or_insert_with(start)
-        .push_back((job, reply));
+    backend.scripts.queues.lock().entry(id.clone()).or_insert_with(start).push_back((job, reply));
     replied.await.map_err(|_| Failure::OutcomeUnknown { needed: 1, reached: 0 })?
 }
 
-async fn serve(backend: Arc<Backend>, bucket: Bucket, key: Key) {
-    while let Some(batch) = backend.scripts.queues.next_batch(bucket.id, &key) {
+async fn serve(backend: Arc<Backend>, bucket: Bucket, id: QueueId) {
+    while let Some(batch) = backend.scripts.queues.next_batch(&id) {
         let (jobs, replies): (Vec<_>, Vec<_>) = batch.into_iter().unzip();
         // The slow log attributes a batch to its first client.
         let Some(meter) = jobs.first().map(|job| Arc::clone(&job.meter)) else { continue };
-        let (results, commit_time) = METER
-            .scope(meter, commit(&backend, bucket, &key, &jobs))
-            .await
-            .unwrap_or_else(|error| (vec![Err(error); jobs.len()], None));
-        let is_busy = jobs.len() > 1 || backend.scripts.queues.has_waiting(bucket.id, &key);
+        let (results, commit_time) = METER.scope(meter, commit_batch(&backend, bucket, &id, &jobs)).await;
+        let is_busy = jobs.len() > 1 || backend.scripts.queues.has_waiting(&id);
         for (reply, result) in replies.into_iter().zip(results) {
             drop(reply.send(result));
         }
-        if let Some(time) = commit_time.filter(|_| is_busy) {
+        if let Some(time) = commit_time.filter(|_| is_busy && !has_reservations(&backend)) {
             let fraction = f64::from(getrandom::u32().unwrap_or(u32::MAX)) / f64::from(u32::MAX);
             sleep(time.mul_f64(PAUSE_COMMITS_MAX).min(PAUSE_MAX).mul_f64(fraction)).await;
         }
+    }
+}
+
+/// A quota refuses a whole commit. The jobs then run singly, so that those which only read or remove succeed.
+async fn commit_batch(
+    backend: &Backend,
+    bucket: Bucket,
+    id: &QueueId,
+    jobs: &[Arc<Job>],
+) -> (Vec<JobResult>, Option<Duration>) {
+    match commit(backend, bucket, id, jobs).await {
+        Ok(committed) => committed,
+        Err(error) if jobs.len() > 1 && error.is_over_quota() => {
+            let mut results = Vec::new();
+            for job in jobs {
+                let alone = commit(backend, bucket, id, slice::from_ref(job)).await;
+                results.extend(alone.map_or_else(|error| vec![Err(error)], |(results, _)| results));
+            }
+            (results, None)
+        }
+        Err(error) => (vec![Err(error); jobs.len()], None),
     }
 }
 
@@ -156,55 +194,81 @@ async fn serve(backend: Arc<Backend>, bucket: Bucket, key: Key) {
 async fn commit(
     backend: &Backend,
     bucket: Bucket,
-    key: &Key,
+    id: &QueueId,
     jobs: &[Arc<Job>],
 ) -> Result<(Vec<JobResult>, Option<Duration>), Error> {
-    let update = |operations| {
-        let mut update = Update::new(bucket.id, key.clone(), operations);
-        (update.returns_contents, update.is_all_or_nothing) = (true, true);
+    let update = |operations, reservation| {
+        let mut update = Update::new(bucket.id, id.key.clone(), operations);
+        (update.returns_contents, update.is_all_or_nothing, update.reservation) = (true, true, reservation);
         update
     };
-    let mut found = backend.update(update(Vec::new())).await?;
-    let held = backend.memory.buffers.charge();
-    loop {
-        let contents = found.contents.ok_or_else(unexpected_response)?;
-        let draft = Draft::new(contents, backend.environment(Some(bucket), found.now_ms)?);
-        held.set(draft.value_bytes());
-        let (results, change) = evaluate(backend, jobs.to_vec(), draft, found.version).await?;
-        let Some(change) = change else { return Ok((results, None)) };
-        let began = Instant::now();
-        // Only a false precondition leads to another attempt, never an unknown outcome.
-        found = backend.update(update(change.into_operations()).only_if(found.version.into())).await?;
-        // They succeeded on the draft, so only a bucket setting that has just changed can refuse one.
-        if let Some(error) = found.results.iter().find_map(|result| result.as_ref().err()) {
-            return Err(Error::new(format_args!("{error}; nothing was written")));
-        }
-        if found.is_applied {
-            return Ok((results, Some(began.elapsed())));
+    let (held, mut reservation) = (backend.memory.buffers.charge(), None);
+    let result = async {
+        let mut found = backend.update(update(Vec::new(), None)).await?;
+        loop {
+            let contents = found.contents.ok_or_else(unexpected_response)?;
+            let draft = Draft::new(contents, backend.environment(Some(bucket), found.now_ms)?);
+            held.set(draft.value_bytes());
+            let (results, change) =
+                evaluate(backend, &id.credential, jobs.to_vec(), draft, found.version).await?;
+            let Some(change) = change else { return Ok((results, None)) };
+            let began = Instant::now();
+            // A reservation can lapse, so only the precondition makes this safe. An unknown outcome is never retried.
+            found = backend
+                .update(update(change.into_operations(), reservation).only_if(found.version.into()))
+                .await?;
+            reservation = None;
+            // They succeeded on the draft, so only a bucket setting that has just changed can refuse one.
+            if let Some(error) = found.results.iter().find_map(|result| result.as_ref().err()) {
+                return Err(Error::new(format_args!("{error}; nothing was written")));
+            }
+            if found.is_applied {
+                return Ok((results, Some(began.elapsed())));
+            }
+            if has_reservations(backend) {
+                reservation = getrandom::u64().ok();
+                found = backend.update(update(Vec::new(), reservation)).await?;
+            }
         }
     }
+    .await;
+    if reservation.is_some() {
+        let mut release = update(Vec::new(), reservation);
+        release.returns_contents = false;
+        // If this fails, the reservation lapses.
+        drop(backend.update(release).await);
+    }
+    result
+}
+
+/// Coordinators of release 0.3 ignore them.
+fn has_reservations(backend: &Backend) -> bool {
+    backend.declared().is_ok_and(|declared| declared.state.protocol.number() >= 4)
 }
 
 async fn evaluate(
     backend: &Backend,
+    credential: &Credential,
     jobs: Vec<Arc<Job>>,
     mut draft: Draft,
     version: Version,
 ) -> Result<(Vec<JobResult>, Option<Change>), Error> {
-    let work =
-        move || (jobs.iter().map(|job| job.evaluate(&mut draft, version)).collect(), draft.into_change());
-    backend.scripts.on_worker(work).await
+    let work = move |worker: &mut Worker| {
+        (jobs.iter().map(|job| job.evaluate(worker, &mut draft, version)).collect(), draft.into_change())
+    };
+    backend.scripts.workers.run(credential, work).await
 }
 
 impl Job {
-    /// An error leaves `shared` unchanged.
-    fn evaluate(&self, shared: &mut Draft, version: Version) -> JobResult {
+    /// An error, or a step that meets a limit, leaves `shared` unchanged.
+    fn evaluate(&self, worker: &mut Worker, shared: &mut Draft, version: Version) -> JobResult {
         if self.expected.is_some_and(|expected| expected != version || shared.is_changed()) {
             return Ok(None);
         }
         let (mut draft, mut outcomes) = (shared.clone(), Vec::new());
         self.held.set(0);
         for step in &self.steps {
+            worker.yield_if_due();
             if Instant::now() > self.deadline {
                 return Err(Error(
                     "TRYAGAIN timed out competing with other writes to the key; nothing was written [busy]"
@@ -218,7 +282,9 @@ impl Job {
             self.held.grow(codec::size(&outcome))?;
             outcomes.push(outcome);
         }
-        *shared = draft;
+        if !abort_at_limit(&mut outcomes) {
+            *shared = draft;
+        }
         Ok(Some(outcomes))
     }
 }

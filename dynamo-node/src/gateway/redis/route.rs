@@ -13,6 +13,7 @@ use shared::wire::update::{Contents, Operation, Output, SetCondition, Update, Ve
 use super::call::{Call, Combine};
 use super::codec::{self, Error, Outcome};
 use super::database::Database;
+use super::transaction::abort_at_limit;
 use crate::gateway::backend::Bucket;
 
 /// What an update requires.
@@ -20,6 +21,10 @@ use crate::gateway::backend::Bucket;
 pub(super) enum Mode {
     /// No majority, if the bucket and all operations allow that.
     Convergent,
+    /// Like `Convergent`, and also for SET, DEL and GETEX.
+    Plain,
+    /// Like `Convergent`, but a limit that one call meets aborts all of them.
+    Transaction,
     /// A majority.
     Conditional,
     /// A majority, and this version of the key.
@@ -42,8 +47,19 @@ impl Database {
         let Some(command) = self.plain_command(bucket, key, operation) else {
             return self.update_one(bucket, key, call, Mode::Convergent).await;
         };
-        let reads_first = command.reads_first() || returns_old(operation);
-        let got = if reads_first { self.look_before_write(key).await? } else { None };
+        if !command.reads_first() && !returns_old(operation) {
+            let reply = self.evaluate(key, call, None)?;
+            self.apply(key, command, None, false).await.map(|()| reply)
+        } else if self.backend.is_ordered(bucket) {
+            self.update_one(bucket, key, call, Mode::Plain).await
+        } else {
+            Box::pin(self.read_then_write(bucket, key, call, command)).await
+        }
+    }
+
+    /// For buckets whose writes have no single order: with siblings, with R+W<=N, or before an upgrade is finished.
+    async fn read_then_write(&self, bucket: Bucket, key: &Key, call: &Call, command: Command) -> Outcome {
+        let (operation, got) = (&call.operation, self.look_before_write(key).await?);
         // A plain write that copies the value or its TTL would reset a typed key, and could undo a concurrent update.
         match got.as_ref().filter(|_| command != Command::Delete) {
             Some(got) if DataType::of(got).is_some() => self.change_typed(bucket, key, call, got).await,
@@ -60,7 +76,13 @@ impl Database {
             }
             _ => {
                 let reply = self.evaluate(key, call, got.as_ref())?;
-                self.apply(key, command, got.as_ref(), returns_old(operation)).await.map(|()| reply)
+                match self.apply(key, command, got.as_ref(), returns_old(operation)).await {
+                    // A quota cannot tell a put that changes the TTL from one that adds data.
+                    Err(error) if error.is_over_quota() && !operation.may_grow() => {
+                        self.update_one(bucket, key, call, Mode::Conditional).await
+                    }
+                    result => result.map(|()| reply),
+                }
             }
         }
     }
@@ -118,11 +140,14 @@ impl Database {
     ) -> Result<Option<Vec<Outcome>>, Failure> {
         let update =
             Update::new(bucket.id, key.clone(), calls.iter().map(|call| call.operation.clone()).collect());
-        let update = match mode {
-            Mode::Convergent => update.or_convergent(),
+        let mut update = match mode {
+            Mode::Convergent | Mode::Plain | Mode::Transaction => update.or_convergent(),
             Mode::Conditional => update,
             Mode::IfVersion(version) => update.only_if(version.into()),
         };
+        update.allows_resets = matches!(mode, Mode::Plain);
+        let aborts_at_limit = matches!(mode, Mode::Transaction | Mode::IfVersion(_));
+        update.aborts_at_limit = aborts_at_limit;
         let updated = self.backend.update(update).await?;
         let is_seen =
             calls.iter().zip(&updated.results).any(|(call, result)| match (&call.operation, result) {
@@ -130,14 +155,17 @@ impl Database {
                 (Operation::Expire(..), _) => matches!(mode, Mode::IfVersion(_)),
                 (operation, _) => operation.may_write() || *operation == Operation::Get,
             });
-        if let Some(context) = updated.context.filter(|_| is_seen) {
-            self.has_seen(key, context);
-        }
-        let outcomes = calls
+        let mut outcomes: Vec<_> = calls
             .iter()
             .zip(updated.results)
-            .map(|(call, result)| call.reply(&self.name, key, result, updated.now_ms));
-        Ok(updated.is_applied.then(|| outcomes.collect()))
+            .map(|(call, result)| call.reply(&self.name, key, result, updated.now_ms))
+            .collect();
+        // A coordinator of release 0.3 writes the rest, and the replies then have to say so.
+        let is_aborted = aborts_at_limit && !updated.is_written && abort_at_limit(&mut outcomes);
+        if let Some(context) = updated.context.filter(|_| is_seen && !is_aborted) {
+            self.has_seen(key, context);
+        }
+        Ok(updated.is_applied.then_some(outcomes))
     }
 
     /// The result of a plain read, for calls to be applied to.

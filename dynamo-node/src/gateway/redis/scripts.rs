@@ -1,7 +1,7 @@
 //! SCRIPT, and where scripts are kept: in each node's cache, and in a bucket through which the nodes share them.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use std::{fmt, slice};
 
@@ -9,17 +9,16 @@ use bytes::Bytes;
 use futures_util::future::try_join_all;
 use shared::key::Key;
 use shared::wire::client::KEYS_PAGE_MAX;
+use shared::wire::clients::Credential;
 use shared::wire::update::Expiry;
-use tokio::sync::Semaphore;
-use tokio::task::spawn_blocking;
-use tokio::time::timeout;
 
 use super::codec::{Error, OK, Outcome, Reply, keyword};
 use super::database::{Database, key_of};
+use super::eval::{credential, timed};
 use super::optimistic::Queues;
+use super::workers::Workers;
 use super::{AT_ONCE, keyspace, lua};
 use crate::gateway::access::Access;
-use crate::gateway::backend::TIMEOUT;
 use crate::gateway::listing::Walk;
 
 /// The cache holds two generations of this size.
@@ -28,23 +27,37 @@ const GENERATION_BYTES_MAX: usize = 4 << 20;
 /// Roughly what a cache entry takes besides the source.
 const ENTRY_BYTES: usize = 256;
 
-/// Clients load a script again after NOSCRIPT, so unused ones can expire.
-const STORED_FOR: Expiry = Expiry::After(7 * 24 * 3_600_000);
+/// What one credential may store per origin, node and period. No quota of its own buckets covers the scripts.
+const STORED_BYTES_MAX: usize = 1 << 20;
+const PERIOD: Duration = Duration::from_hours(1);
 
-/// What EVAL may store per node and period. An application that formats its data into scripts would otherwise fill the disks.
-const EVAL_BYTES_MAX: usize = 1 << 20;
-const EVAL_PERIOD: Duration = Duration::from_hours(1);
+/// The command that brought a script.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum Origin {
+    Eval,
+    Load,
+}
 
-/// Scripts that run at once. Each has its own memory limit.
-const WORKERS: usize = 4;
+impl Origin {
+    /// Clients send a script again after NOSCRIPT. Applications format data into the source of EVAL, so that expires soon.
+    fn expiry(self) -> Expiry {
+        let hours = if self == Self::Eval { 1 } else { 7 * 24 };
+        Expiry::After(hours * 3_600_000)
+    }
+}
+
+/// The bytes of new scripts in the current period.
+struct Stored {
+    since: Instant,
+    bytes: HashMap<(Credential, Origin), usize>,
+}
 
 /// What the scripts of all connections share.
 pub(in crate::gateway) struct Scripts {
     pub(super) queues: Queues,
+    pub(super) workers: Workers,
     cache: Mutex<Cache>,
-    /// The start of the period, and the bytes of new EVAL scripts since.
-    evaluated: Mutex<(Instant, usize)>,
-    workers: Arc<Semaphore>,
+    stored: Mutex<Stored>,
 }
 
 impl fmt::Debug for Scripts {
@@ -58,34 +71,20 @@ impl Scripts {
         Self {
             queues: Queues::default(),
             cache: Mutex::default(),
-            evaluated: Mutex::new((Instant::now(), 0)),
-            workers: Arc::new(Semaphore::new(WORKERS)),
+            stored: Mutex::new(Stored { since: Instant::now(), bytes: HashMap::new() }),
+            workers: Workers::new(),
         }
     }
 
-    /// Keeps Lua off the threads that serve connections.
-    pub(super) async fn on_worker<T: Send + 'static>(
-        &self,
-        work: impl FnOnce() -> T + Send + 'static,
-    ) -> Result<T, Error> {
-        let busy = |_| Error("TRYAGAIN too many scripts are running; nothing was written [busy]".to_owned());
-        let worker = timeout(TIMEOUT, Arc::clone(&self.workers).acquire_owned()).await.map_err(busy)?;
-        // The thread holds the permit, because it runs on if this future is dropped.
-        let work = move || {
-            let _worker = worker;
-            work()
-        };
-        spawn_blocking(work).await.map_err(|_| Error::new("the script was interrupted; nothing was written"))
-    }
-
-    /// Counts a new script of an EVAL, and says whether it may be stored.
-    fn admit(&self, source: &[u8]) -> bool {
-        let (since, bytes) = &mut *self.evaluated.lock().unwrap_or_else(PoisonError::into_inner);
-        if since.elapsed() >= EVAL_PERIOD {
-            (*since, *bytes) = (Instant::now(), 0);
+    /// Counts bytes against a credential's allowance, and says whether they are within it.
+    fn admit(&self, credential: Credential, origin: Origin, bytes: usize) -> bool {
+        let mut stored = self.stored.lock().unwrap_or_else(PoisonError::into_inner);
+        if stored.since.elapsed() >= PERIOD {
+            *stored = Stored { since: Instant::now(), bytes: HashMap::new() };
         }
-        *bytes = bytes.saturating_add(source.len() + ENTRY_BYTES);
-        *bytes <= EVAL_BYTES_MAX
+        let total = stored.bytes.entry((credential, origin)).or_default();
+        *total = total.saturating_add(bytes);
+        *total <= STORED_BYTES_MAX
     }
 
     fn cache(&self) -> MutexGuard<'_, Cache> {
@@ -140,7 +139,7 @@ async fn stored(store: &Database, key: &Key) -> Result<Option<Bytes>, Error> {
     Ok(values.find(|source| name_of(source).is_ok_and(|sha| sha == key.as_bytes())))
 }
 
-/// Deletes nothing but scripts, since the client's token need not cover their bucket.
+/// Deletes nothing but scripts, since an operator may keep other data in their bucket.
 async fn flush(store: &Database) -> Outcome {
     let Some(bucket) = store.existing_bucket().await? else { return Ok(OK) };
     let mut walk = Walk::new(&store.backend, bucket.id, None)?;
@@ -159,11 +158,7 @@ async fn flush(store: &Database) -> Outcome {
 pub(super) async fn remember(database: &Database, source: &Bytes) -> Result<(), Error> {
     let sha = name_of(source)?;
     if database.backend.scripts.cache().get(&sha).is_none() {
-        cache(database, &sha, source).await?;
-        // EVAL itself works without the shared copy.
-        if database.backend.scripts.admit(source) {
-            drop(share(database, &sha, source).await);
-        }
+        add(database, &sha, source, Origin::Eval).await?;
     }
     Ok(())
 }
@@ -172,24 +167,36 @@ fn name_of(source: &[u8]) -> Result<Bytes, Error> {
     lua::check_size(source).map(|()| lua::sha1_hex(source).into())
 }
 
-async fn cache(database: &Database, sha: &Bytes, source: &Bytes) -> Result<(), Error> {
+async fn add(database: &Database, sha: &Bytes, source: &Bytes, origin: Origin) -> Result<(), Error> {
     let (scripts, checked) = (&database.backend.scripts, source.clone());
-    scripts.on_worker(move || lua::check_syntax(&checked)).await??;
+    scripts.workers.run(&credential(database), move |_| lua::check_syntax(&checked)).await??;
     scripts.cache().insert(sha, source);
+    // The script works on this node without the shared copy, and the others answer NOSCRIPT.
+    drop(share(database, sha, source, origin).await);
     Ok(())
 }
 
-/// A read-only token stores nothing, so its scripts stay on this node.
-async fn share(database: &Database, sha: &Bytes, source: &Bytes) -> Result<(), Error> {
-    if database.may(Access::Write).is_err() {
+/// Stores a script for the other nodes, unless the caller is read-only or over its allowance.
+async fn share(database: &Database, sha: &Bytes, source: &Bytes, origin: Origin) -> Result<(), Error> {
+    let is_exempt = origin == Origin::Load && is_unrestricted(database)?;
+    let admit = |bytes| is_exempt || database.backend.scripts.admit(credential(database), origin, bytes);
+    if !admit(0) || database.may(Access::Write).is_err() {
         return Ok(());
     }
     let (store, key) = (database.of_scripts(), key_of(slice::from_ref(sha))?);
-    // If an operator created the bucket with siblings, every load would otherwise add one.
+    let mut is_stored = false;
     if let Ok(Some(entry)) = store.peek(&key).await {
+        is_stored = entry.value.0 == *source;
+        // If an operator created the bucket with siblings, every load would otherwise add one.
         store.has_seen(&key, entry.context);
     }
-    store.set(&key, source.clone(), STORED_FOR).await
+    // Loading again renews the TTL for free. EVAL would shorten it.
+    let writes = if is_stored { origin == Origin::Load } else { admit(source.len() + ENTRY_BYTES) };
+    if writes { store.set(&key, source.clone(), origin.expiry()).await } else { Ok(()) }
+}
+
+fn is_unrestricted(database: &Database) -> Result<bool, Error> {
+    Ok(database.caller.sees_all(&database.backend.declared()?.state))
 }
 
 pub(super) async fn script(database: &Database, words: &[Bytes]) -> Outcome {
@@ -198,10 +205,13 @@ pub(super) async fn script(database: &Database, words: &[Bytes]) -> Outcome {
     match (keyword(verb).as_str(), rest) {
         ("LOAD", [source]) => {
             let sha = name_of(source)?;
-            cache(database, &sha, source).await?;
-            share(database, &sha, source).await.map(|()| Reply::Bulk(sha))
+            timed(database, None, add(database, &sha, source, Origin::Load), |()| None).await?;
+            Ok(Reply::Bulk(sha))
         }
-        ("EXISTS", [_, ..]) => {
+        ("EXISTS", [_, others @ ..]) => {
+            // Each hash can take a read.
+            database.caller.add_cost(&database.backend, others.len());
+            database.caller.meter.count(others.len() as u64, None);
             let mut found = Vec::new();
             for sha in rest {
                 found.push(Reply::Integer(find(database, sha).await?.is_some().into()));
@@ -210,6 +220,9 @@ pub(super) async fn script(database: &Database, words: &[Bytes]) -> Outcome {
         }
         ("FLUSH", _) => {
             keyspace::check_flush(&[], rest).and(database.may(Access::Write))?;
+            if !is_unrestricted(database)? {
+                return Err(Error("NOPERM SCRIPT FLUSH requires a token for all buckets; no script was deleted [not-authorised]".to_owned()));
+            }
             let outcome = flush(&database.of_scripts()).await;
             *database.backend.scripts.cache() = Cache::default();
             outcome

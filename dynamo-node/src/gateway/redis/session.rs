@@ -7,9 +7,9 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
-use futures_util::future::{BoxFuture, ready};
 use shared::error::Failure;
 
+use super::call::Parse;
 use super::codec::{Error, OK, Outcome, Reply, integer, keyword};
 use super::database::{Database, key_of};
 use super::decoder::Request;
@@ -17,6 +17,7 @@ use super::diagnostics::{client_info, client_list};
 use super::eval::Eval;
 use super::server::REDIS_VERSION;
 use super::table::{Command, Run};
+use super::task::Work;
 use super::transaction::{Transaction, discarded};
 use super::watch::Watch;
 use crate::gateway::access::Caller;
@@ -32,6 +33,8 @@ pub(super) struct Session {
     /// Commands that wait for their turn: the one that was read last, and an error that closes the connection.
     pub(super) accepted: VecDeque<Request>,
     pub(super) transaction: Option<Transaction>,
+    /// What the rate limit decided for the open transaction, once it has a data command.
+    pub(super) admission: Option<Result<(), Error>>,
     /// Why the node cannot judge the credentials of the current command.
     doubt: Option<Failure>,
     /// Whether the connection's certificate, if any, was checked against current metadata.
@@ -56,6 +59,7 @@ impl Session {
             is_closing: false,
             accepted: VecDeque::new(),
             transaction: None,
+            admission: None,
             doubt: None,
             is_verified: false,
             has_sent_command: false,
@@ -97,35 +101,37 @@ impl Session {
         name: &[u8],
         command: Result<&'static Command, Error>,
         arguments: Vec<Bytes>,
-    ) -> BoxFuture<'static, Outcome> {
+    ) -> Work {
         let started = self.allows(name).and(command).and_then(|command| self.start(command, arguments));
         self.has_sent_command = true;
-        started.unwrap_or_else(|error| ready(Err(self.refuse(name, error))).boxed())
+        started.unwrap_or_else(|error| Work::Done(Err(self.refuse(name, error))))
     }
 
-    fn start(
-        &mut self,
-        command: &'static Command,
-        arguments: Vec<Bytes>,
-    ) -> Result<BoxFuture<'static, Outcome>, Error> {
+    fn start(&mut self, command: &'static Command, arguments: Vec<Bytes>) -> Result<Work, Error> {
         if let Some(transaction) = &mut self.transaction
             && !matches!(command.name, "multi" | "exec" | "discard" | "reset" | "quit")
         {
+            // As in Redis, this error does not abort the transaction.
+            if command.name == "watch" {
+                return Ok(Work::Done(Err(Error::new("WATCH inside MULTI is not allowed"))));
+            }
             transaction.queue(command, arguments)?;
-            return Ok(ready(Ok(Reply::Status("QUEUED"))).boxed());
+            return Ok(Work::Done(Ok(Reply::Status("QUEUED"))));
         }
         if let Some(transaction) = self.transaction.take_if(|_| command.name == "exec") {
-            return transaction.execute(self);
+            return transaction.execute(self).map(Work::Alone);
         }
         let database = || self.database.may(command.access).map(|()| Arc::clone(&self.database));
+        let call =
+            |parse: Parse| Ok::<_, Error>(Work::Call(database()?, key_of(&arguments)?, parse(&arguments)?));
         Ok(match command.run {
-            Run::Session(run) => ready(run(self, &arguments)).boxed(),
-            Run::Database(run) | Run::Keys(run, ..) => run(database()?, arguments),
-            Run::Key(parse) => {
-                let (database, key, call) = (database()?, key_of(&arguments)?, parse(&arguments)?);
-                async move { database.call(&key, &call).await }.boxed()
+            Run::Session(run) => Work::Done(run(self, &arguments)),
+            Run::Key(parse) => call(parse)?,
+            Run::Keys(_, parse, _) if matches!((command.name, arguments.len()), ("del" | "unlink", 1)) => {
+                call(parse)?
             }
-            Run::Script => Eval::parse(database()?, command, &arguments)?.run().boxed(),
+            Run::Database(run) | Run::Keys(run, ..) => Work::Alone(run(database()?, arguments)),
+            Run::Script => Work::Alone(Eval::parse(database()?, command, &arguments)?.run().boxed()),
         })
     }
 
@@ -227,6 +233,7 @@ impl Session {
         if self.transaction.is_some() {
             return Err(Error::new("MULTI calls can not be nested"));
         }
+        self.admission = None;
         self.transaction = Some(Transaction::new(Arc::clone(&self.database)));
         Ok(OK)
     }

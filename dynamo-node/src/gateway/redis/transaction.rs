@@ -129,6 +129,21 @@ impl Transaction {
     }
 }
 
+/// If one of a key's commands met a limit, fails all of them and returns true. Redis would have run that command, so no
+/// application expects the others to be applied without it.
+pub(super) fn abort_at_limit(outcomes: &mut [Outcome]) -> bool {
+    let mut errors = outcomes.iter().filter_map(|outcome| outcome.as_ref().err());
+    let Some(Error(limit)) = errors.find(|error| error.is_limit()) else { return false };
+    if outcomes.len() > 1 {
+        let why = limit.trim_start_matches("ERR ");
+        let error = Error::new(format_args!(
+            "the transaction left this key unchanged, because one of its commands met a limit: {why}"
+        ));
+        outcomes.fill(Err(error));
+    }
+    true
+}
+
 fn not_atomic() -> Error {
     Error::new(
         "a transaction on more than one key is not supported while gateway.multi_key_transactions is false; use one for each key",

@@ -45,7 +45,7 @@ struct Progress {
 }
 
 impl Maintenance {
-    /// Runs until the writer stops.
+    /// Runs until the writer stops or files are missing.
     pub(crate) fn work(self) {
         let state = &*self.state;
         std::thread::scope(|threads| {
@@ -72,7 +72,13 @@ impl Maintenance {
             }
             self.state.engine.check_journals();
             let is_time = checked.elapsed() >= INTERVAL;
+            let has_files = if is_time { self.state.check_files() } else { self.state.check_journal() };
+            if !has_files {
+                return;
+            }
             if is_time {
+                self.state.engine.open_tables();
+                self.state.save_unrecovered();
                 self.notice_removals(&mut removed_bytes);
             }
             let may_want = is_time && wanted.elapsed() >= self.early_flush_interval();

@@ -81,7 +81,7 @@ impl Reclaim {
                 awaits_more: removed_bytes != before,
                 is_disk_full: self.state.counters.is_disk_full.load(Relaxed),
             };
-            pause = if !self.state.has_space() || self.state.poison.get().is_some() {
+            pause = if !self.state.has_space() || self.state.is_stopped() {
                 INTERVAL
             } else if backlog.is_due() {
                 self.reclaim_hints().max(self.reclaim_objects())

@@ -166,7 +166,7 @@ impl StoreState {
             .is_some_and(|backoff| backoff.repairs == repairs && Instant::now() < backoff.end);
         backing_off.store(is_backing_off, Relaxed);
         let is_taken = space == Space::Objects && self.scheduler.is_major.load(Relaxed);
-        if is_taken || is_backing_off || self.poison.get().is_some() {
+        if is_taken || is_backing_off || self.is_stopped() {
             return false;
         }
         let due = self.engine.due(space, self.level0_tables_max());
@@ -204,8 +204,9 @@ impl StoreState {
     fn is_corrupt(&self, space: Space, unread: &BTreeSet<u64>) -> bool {
         let suspect = self.engine.verify_tables(space, unread);
         // A missing table has been compacted meanwhile.
-        let is_corrupt =
-            blocks::find_corrupt(&self.engine, space, &suspect).is_ok_and(|damage| !damage.blocks.is_empty());
+        let found = blocks::find_corrupt(&self.engine, space, &suspect).unwrap_or_default();
+        self.count_corrupt_tables(space, &found.tables);
+        let is_corrupt = !found.blocks.is_empty();
         if is_corrupt {
             self.repair.suspect(space, suspect);
             self.repair.await_checks();
@@ -242,6 +243,9 @@ impl StoreState {
     /// Claims disk space for a compaction, leaving enough for flushes and metadata. A shortage is logged
     /// once.
     pub(crate) fn claim_space(&self, bytes: u64) -> Option<Claim<'_>> {
+        if !self.check_journal() {
+            return None;
+        }
         let scheduler = &self.scheduler;
         let claimed_bytes = scheduler.claimed_bytes.fetch_add(bytes, Relaxed) + bytes;
         let claim = Claim { scheduler, bytes };

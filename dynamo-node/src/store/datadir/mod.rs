@@ -5,6 +5,7 @@
 mod copy_detection;
 pub(super) mod reserve;
 pub(super) mod salvage;
+pub(super) mod unrecovered;
 pub(super) mod watermark;
 
 use std::fs::{self, DirBuilder, File, Metadata, OpenOptions, TryLockError};
@@ -25,6 +26,10 @@ use watermark::{SyncWatermark, Watermark};
 
 /// The store format of protocol 1. Each later protocol adds one. `WITNESS` always names this format.
 const FIRST_FORMAT: u16 = 4;
+
+/// A directory with only these counts as empty. They remain after a crash during the first start, or are written
+/// by a node whose directory was emptied while it ran.
+const LEFTOVERS: [&str; 6] = ["LOCK", "FORMAT.new", "lost+found", "RESERVE", "USAGE", "backups.json"];
 
 /// A data directory, locked by this process.
 pub(crate) struct DataDir {
@@ -206,8 +211,7 @@ impl DataDir {
         }
         for entry in fs::read_dir(&self.path).map_err(OpenError::at(&self.path))? {
             let name = entry.map_err(OpenError::at(&self.path))?.file_name();
-            // A crash during the first start may leave FORMAT.new behind.
-            if name != "LOCK" && name != "FORMAT.new" && name != "lost+found" {
+            if !LEFTOVERS.iter().any(|leftover| name == *leftover) {
                 return Err(OpenError::NotAStore { dir });
             }
         }

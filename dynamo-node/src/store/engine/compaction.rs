@@ -135,7 +135,7 @@ impl Engine {
     ) -> EngineResult<()> {
         let (tree, orphans) = (self.tree(space), &self.compactions.orphans);
         let first = tree.next_table_id();
-        write().inspect_err(|_| {
+        write().inspect(|()| self.open_tables()).inspect_err(|_| {
             orphans.lock().unwrap_or_else(PoisonError::into_inner).push((space, first..tree.next_table_id()));
         })
     }

@@ -21,6 +21,7 @@
 //! | `manifest` | the formats of `v<N>`, `current` and `version`; keyspace names in keyspace 0 |
 //! | `journal` | the batch format and its checksum |
 //! | `journal_gc` | the rule by which journals are deleted |
+//! | `live_files` | `Config::descriptor_table` and its keys; journals are numbered consecutively; reads work in a poisoned database |
 //! | `log_capture` | workers log fatal errors |
 //! | `store::recovery` | the paths `<N>.jnl` and `keyspaces/<id>`; journals are padded with zeros |
 
@@ -35,6 +36,7 @@ pub(super) mod flush;
 mod inspect;
 pub(super) mod journal;
 mod journal_gc;
+mod live_files;
 mod log_capture;
 pub(super) mod manifest;
 mod throttle;
@@ -44,7 +46,7 @@ mod writeback;
 use std::ops::RangeBounds;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use byteview::ByteView;
 use fjall::{AbstractTree, Keyspace, OwnedWriteBatch, PersistMode};
@@ -62,6 +64,7 @@ pub(crate) use error::{EngineError, EngineResult, catch_panic};
 use compaction::Compactions;
 use database::{Database, Handle};
 use journal_gc::JournalGc;
+use live_files::LiveFiles;
 use throttle::Throttle;
 
 /// The size of the engine's worker pool. With one or two workers it was seen to deadlock.
@@ -81,6 +84,9 @@ pub(crate) struct Engine {
     /// Whether compression is on, or an attempt to turn it on has failed since the start.
     compression_tried: AtomicBool,
     compactions: Compactions,
+    live_files: Mutex<LiveFiles>,
+    /// The capacity of the descriptor cache.
+    descriptors_max: usize,
     pub(crate) throttle: Arc<Throttle>,
     pub(crate) journal_gc: JournalGc,
 }
@@ -108,6 +114,8 @@ impl Engine {
             database: RwLock::new(Some(database)),
             path: path.to_owned(),
             compactions: Compactions::default(),
+            live_files: Mutex::new(LiveFiles::of(path)?),
+            descriptors_max: super::files::cached_max(),
             throttle,
         })
     }

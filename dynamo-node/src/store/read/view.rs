@@ -151,7 +151,7 @@ impl StoreState {
     /// Counts and logs a corrupt row, unless the whole store has failed.
     pub(crate) fn count_corrupt(&self, what: &str, row: &dyn std::fmt::Debug, damaged: &Damaged) -> Damaged {
         let text = format!("{what} {row:?}: {}", damaged.0);
-        if self.poison.get().is_none() {
+        if !self.is_stopped() {
             self.counters.damaged.fetch_add(1, Relaxed);
             tracing::warn!(reason = %text, "corrupt record");
         }

@@ -1,5 +1,6 @@
 //! Tracks the data loss found during recovery.
 
+use super::corruption_log::CorruptionLog;
 use super::pre_open::PreOpenLoss;
 use crate::store::datadir::DataDir;
 use crate::store::error::OpenError;
@@ -36,6 +37,7 @@ pub(crate) struct DataLoss<'a> {
     extent: Extent,
     /// The objects that the pre-open check dropped.
     pub(crate) pre_open_loss: Option<PreOpenLoss>,
+    pub(crate) corruptions: CorruptionLog,
 }
 
 impl<'a> DataLoss<'a> {
@@ -45,17 +47,32 @@ impl<'a> DataLoss<'a> {
             let known = Extent::ALL.into_iter().find(|extent| extent.text() == noted.trim());
             known.unwrap_or(Extent::OldRows)
         });
-        Ok(Self { directory, extent, pre_open_loss: None })
+        let corruptions = CorruptionLog::default();
+        if extent != Extent::Nothing {
+            corruptions.add("an interrupted recovery found data missing".to_owned());
+        }
+        Ok(Self { directory, extent, pre_open_loss: None, corruptions })
+    }
+
+    /// Counts a corrupt or missing file, and records the loss.
+    pub(crate) fn add(&mut self, extent: Extent, what: &str) -> Result<(), OpenError> {
+        self.corruptions.add(what.to_owned());
+        self.record(extent, what)
     }
 
     /// Logs and persists a loss.
-    pub(crate) fn add(&mut self, extent: Extent, what: &str) -> Result<(), OpenError> {
+    pub(crate) fn record(&mut self, extent: Extent, what: &str) -> Result<(), OpenError> {
         tracing::warn!(what, "the store has lost data; it will be restored from other replicas");
         if extent > self.extent {
             self.directory.record_loss(extent.text())?;
             self.extent = extent;
         }
         Ok(())
+    }
+
+    /// Like [`Self::add`], but counts only if no earlier loss explains it.
+    pub(crate) fn add_symptom(&mut self, extent: Extent, what: &str) -> Result<(), OpenError> {
+        if self.extent == Extent::Nothing { self.add(extent, what) } else { self.record(extent, what) }
     }
 
     /// The worst loss so far.

@@ -50,7 +50,7 @@ impl<'a> Keyspaces<'a> {
         let at = || OpenError::at(&self.dir);
         fs::create_dir_all(&self.dir).map_err(at())?;
         self.take_strays().map_err(at())?;
-        let numbers = self.numbers()?;
+        let numbers = self.numbers(losses)?;
         for space in Space::ALL {
             let dir = self.folder_of(&numbers, space)?;
             let name = space.name();
@@ -73,7 +73,7 @@ impl<'a> Keyspaces<'a> {
 
     /// Repairs or replaces each keyspace that fails to open. Returns whether there was one.
     pub(crate) fn replace_unreadable(&self, losses: &mut DataLoss<'_>) -> Result<bool, OpenError> {
-        let (numbers, mut is_any) = (self.numbers()?, false);
+        let (numbers, mut is_any) = (self.numbers(losses)?, false);
         for space in Space::ALL {
             let dir = self.folder_of(&numbers, space)?;
             if check(&dir).is_err() {
@@ -134,7 +134,7 @@ impl<'a> Keyspaces<'a> {
     }
 
     /// The id of each keyspace.
-    fn numbers(&self) -> Result<BTreeMap<&'static str, u64>, OpenError> {
+    fn numbers(&self, losses: &DataLoss<'_>) -> Result<BTreeMap<&'static str, u64>, OpenError> {
         let at = || OpenError::at(&self.dir);
         let names = self.dir.join(NAMES.to_string());
         let is_there =
@@ -148,6 +148,7 @@ impl<'a> Keyspaces<'a> {
             let reason = "the keyspace metadata and some keyspaces are missing".to_owned();
             return Err(self.directory.unreadable(reason));
         }
+        losses.corruptions.add(format!("the keyspace metadata in {} is unreadable", names.display()));
         self.make_names(&names).map_err(at())?;
         read_keyspace_ids(&names)
             .ok_or_else(|| self.directory.unreadable("the keyspace metadata is missing".to_owned()))

@@ -3,6 +3,7 @@
 //! The node serves what it can verify, reports what it has lost, and fetches that from other replicas. It
 //! exits only when an operator has to act. A loss is recorded before any file is changed.
 
+pub(super) mod corruption_log;
 pub(super) mod data_loss;
 mod index_repair;
 pub(super) mod journals;
@@ -30,6 +31,7 @@ use super::format::layout::{self, Space};
 use super::index::counters::Counters;
 use super::index::load::{Index, count_hints, counted, read_index};
 use super::index::rebuild::{counts_missing_rows, derive, readable};
+use corruption_log::CorruptionLog;
 use data_loss::{DataLoss, Extent};
 use keyspaces::Keyspaces;
 use pre_open::PreOpenLoss;
@@ -44,6 +46,7 @@ pub(crate) struct Recovered {
     pub(crate) counters: Counters,
     pub(crate) index: Index,
     pub(crate) pre_open_loss: Option<PreOpenLoss>,
+    pub(crate) corruptions: CorruptionLog,
 }
 
 impl Recovered {
@@ -51,7 +54,7 @@ impl Recovered {
     pub(crate) fn from(directory: &DataDir, config: &StoreConfig) -> Result<Self, OpenError> {
         let mut losses = DataLoss::begin(directory)?;
         if directory.is_copied_while_open()? {
-            losses.add(
+            losses.record(
                 Extent::End,
                 "this store was copied while its node was running, and lacks later writes",
             )?;
@@ -101,6 +104,7 @@ impl Recovered {
             counters,
             index,
             pre_open_loss: losses.pre_open_loss,
+            corruptions: losses.corruptions,
         })
     }
 }
@@ -169,10 +173,12 @@ fn complete(path: &Path, text: &[u8]) -> io::Result<()> {
 /// Opens the database, replacing any keyspace that prevents it.
 fn open(directory: &DataDir, config: &StoreConfig, losses: &mut DataLoss<'_>) -> Result<Engine, OpenError> {
     let database = directory.database();
-    let open = || catch_panic(|| Ok((pre_open::repair(&database, config), Engine::open(&database, config)?)));
-    let opened = match open() {
+    let open = |found: &CorruptionLog| {
+        catch_panic(|| Ok((pre_open::repair(&database, config, found), Engine::open(&database, config)?)))
+    };
+    let opened = match open(&losses.corruptions) {
         Err(error) if !error.is_os_failure() && Keyspaces::of(directory).replace_unreadable(losses)? => {
-            open()
+            open(&losses.corruptions)
         }
         opened => opened,
     };
@@ -195,11 +201,11 @@ fn check_end(
         && (newest <= journal || Some(synced.number) > in_tables)
     {
         // The index cannot be trusted either.
-        losses.add(Extent::Rows, &format!("synced batch {} is missing", synced.number))?;
+        losses.add_symptom(Extent::Rows, &format!("synced batch {} is missing", synced.number))?;
     }
     if losses.extent() != Extent::Nothing && in_tables > in_journals {
         // Keyspaces are flushed independently, so only part of a batch may have survived.
-        losses.add(Extent::OldRows, "the tables are newer than the remaining journals")?;
+        losses.record(Extent::OldRows, "the tables are newer than the remaining journals")?;
     }
     Ok(())
 }
@@ -215,7 +221,7 @@ fn with_index(
     let engine = match read_index(&engine) {
         Ok(index) => {
             if counts_missing_rows(&engine, &index) {
-                losses.add(Extent::Rows, "the index counts more records than exist")?;
+                losses.add_symptom(Extent::Rows, "the index counts more records than exist")?;
             }
             engine
         }

@@ -10,6 +10,7 @@ use dynamo_core::durable::Kept;
 use dynamo_core::store::TokenRange;
 use shared::level::Durability;
 
+use super::corruption_log::CorruptionLog;
 use super::{index_repair, object_repair};
 use crate::store::config::StoreConfig;
 use crate::store::engine::blocks::{self, Affected};
@@ -27,27 +28,31 @@ pub(crate) struct PreOpenLoss {
 }
 
 /// Runs the check. Other errors are left for the real open to report.
-pub(crate) fn repair(database: &Path, config: &StoreConfig) -> Option<PreOpenLoss> {
+pub(crate) fn repair(database: &Path, config: &StoreConfig, found: &CorruptionLog) -> Option<PreOpenLoss> {
     if !verify::is_corrupt(&database.join("keyspaces")).unwrap_or_default() {
         return None;
     }
-    let repaired = try_repair(database, config);
+    let repaired = try_repair(database, config, found);
     if let Err(error) = &repaired {
         tracing::warn!(%error, "cannot repair a corrupt table before opening the store");
     }
     repaired.unwrap_or_default()
 }
 
-fn try_repair(database: &Path, config: &StoreConfig) -> EngineResult<Option<PreOpenLoss>> {
+fn try_repair(
+    database: &Path,
+    config: &StoreConfig,
+    found: &CorruptionLog,
+) -> EngineResult<Option<PreOpenLoss>> {
     let engine = Engine::open_with_workers(database, config, 0)?;
     let commit = |rows| engine.commit(rows, Durability::Synced);
     // Objects come last, because their repair writes to the index.
-    let hints = corrupt_blocks(&engine, Space::Hints)?;
+    let hints = corrupt_blocks(&engine, Space::Hints, found)?;
     blocks::patch(&engine, Space::Hints, &hints, &commit)?;
-    let index = corrupt_blocks(&engine, Space::Index)?;
+    let index = corrupt_blocks(&engine, Space::Index, found)?;
     commit(index_repair::from_objects(&engine, &index)?)?;
     blocks::patch(&engine, Space::Index, &index, &commit)?;
-    let objects = corrupt_blocks(&engine, Space::Objects)?;
+    let objects = corrupt_blocks(&engine, Space::Objects, found)?;
     for (block, _) in hints.iter().chain(&index).chain(&objects) {
         tracing::warn!(table = block.path(), "discarding a corrupt block before opening the store");
     }
@@ -66,7 +71,7 @@ fn try_repair(database: &Path, config: &StoreConfig) -> EngineResult<Option<PreO
     }))
 }
 
-fn corrupt_blocks(engine: &Engine, space: Space) -> EngineResult<Affected> {
+fn corrupt_blocks(engine: &Engine, space: Space, found: &CorruptionLog) -> EngineResult<Affected> {
     let corruption = object_repair::find(engine, space, &engine.read_at_open(space))?;
-    blocks::affected(engine, space, corruption.blocks)
+    blocks::affected(engine, space, corruption.blocks).inspect(|blocks| found.add_blocks(space, blocks))
 }

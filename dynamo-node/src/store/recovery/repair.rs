@@ -40,6 +40,8 @@ pub(crate) struct Repair {
 #[derive(Default)]
 struct Checks {
     suspects: Vec<(Space, Suspect)>,
+    /// Tables with a corrupt index or filter. Every check finds them again until they are rewritten.
+    corrupt_tables: BTreeSet<(Space, u64)>,
     raised: u64,
     checked: u64,
     is_closed: bool,
@@ -167,6 +169,9 @@ impl Repair {
 impl StoreState {
     /// Handles a read error, queueing a check if it indicates corruption.
     pub(crate) fn suspect(&self, space: Space, suspect: impl FnOnce() -> Suspect, error: &EngineError) {
+        if self.is_stopped() {
+            return;
+        }
         if error.is_corruption() {
             self.repair.suspect(space, suspect());
         } else if files::are_used_up(&error.to_string()) {
@@ -181,6 +186,7 @@ impl StoreState {
             let mut to_rewrite = BTreeSet::new();
             for (space, suspect) in suspects {
                 if self.poison.get().is_none()
+                    && self.check_journal()
                     && let Err(error) = self.check_and_repair(space, &suspect, &mut to_rewrite)
                 {
                     tracing::warn!(%error, "corruption repair failed");
@@ -234,20 +240,32 @@ impl StoreState {
             self.patch(space, &blocks::affected(&self.engine, space, corruption.blocks)?)?;
             to_rewrite.insert(space);
         }
+        self.count_corrupt_tables(space, &corruption.tables);
         to_rewrite.extend((!corruption.tables.is_empty()).then_some(space));
         Ok(())
+    }
+
+    /// Counts each table with a corrupt index or filter once.
+    pub(crate) fn count_corrupt_tables(&self, space: Space, tables: &[u64]) {
+        for &table in tables {
+            if self.repair.checks().corrupt_tables.insert((space, table)) {
+                self.corruptions
+                    .add(format!("the index or filter of {} table {table} is corrupt", space.name()));
+            }
+        }
     }
 
     fn patch(&self, space: Space, blocks: &Affected) -> EngineResult<()> {
         let _paused = self.repair.shards.write().unwrap_or_else(PoisonError::into_inner);
         self.repair.awaits_writer.store(true, Relaxed);
-        while self.counters.unwritten.load(Relaxed) > 0 && self.poison.get().is_none() {
+        while self.counters.unwritten.load(Relaxed) > 0 && !self.is_stopped() {
             std::thread::sleep(WRITER_WAIT);
         }
         self.repair.awaits_writer.store(false, Relaxed);
-        if self.poison.get().is_some() {
+        if self.is_stopped() {
             return Ok(());
         }
+        self.corruptions.add_blocks(space, blocks);
         let patch = || blocks::patch(&self.engine, space, blocks, &|rows| self.commit_synced(rows));
         let refilled = match space {
             Space::Objects => {

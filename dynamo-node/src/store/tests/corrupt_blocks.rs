@@ -32,12 +32,12 @@ fn config() -> StoreConfig {
     StoreConfig { memtable_bytes: 256 * 1024, cache_bytes: 0, ..unlimited() }
 }
 
-fn keys(from: u32, count: u32) -> Vec<Row> {
+pub(super) fn keys(from: u32, count: u32) -> Vec<Row> {
     (from..from + count).map(|n| row(&format!("key {n}"))).collect()
 }
 
 /// The tables of a keyspace, by size, the largest first.
-fn tables(dir: &Path, keyspace: &str) -> Vec<PathBuf> {
+pub(super) fn tables(dir: &Path, keyspace: &str) -> Vec<PathBuf> {
     let folder = dir.join("db/keyspaces").join(keyspace).join("tables");
     let files = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap());
     let mut files: Vec<_> = files.map(|file| (file.metadata().unwrap().len(), file.path())).collect();
@@ -104,6 +104,7 @@ fn assert_lost_little(fixture: &Fixture, before: &Rows) {
     assert!((1..=3).contains(&missing.len()), "a block has one or two of these rows: {missing:?}");
     assert!(missing.iter().all(|row| fixture.lost.iter().any(|arc| arc.contains(row.token()))));
     assert!(after.objects.iter().all(|(row, record)| before.objects[row] == *record));
+    assert!(fixture.store.integrity().corruptions > 0, "the block is counted");
     fixture.check_derived();
 }
 
@@ -262,6 +263,7 @@ fn damage_the_index(protocol: Protocol) {
         tables(dir.path(), INDEX).iter().for_each(|table| corrupt(table, percent));
         let fixture = open(dir.path(), config()).unwrap();
         assert_eq!(fixture.rows().objects, before.objects);
+        assert!(percent > 0 || fixture.store.damaged_records() > 0, "startup counts what it repairs");
         fixture.check_derived();
         fixture.store.close();
     }

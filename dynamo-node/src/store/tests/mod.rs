@@ -17,6 +17,7 @@ mod flushing;
 mod layering;
 mod leaf_log;
 mod limits;
+mod missing_files;
 mod model;
 mod overlay;
 mod script;

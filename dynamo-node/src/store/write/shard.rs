@@ -69,8 +69,8 @@ impl StoreShard {
             if self.completions.len() >= COMPLETIONS_MAX || task.may_take_long() {
                 self.dispatch();
             }
-            match state.poison.get().cloned() {
-                Some(reason) => self.fail(task.ticket(), StoreFailure::Broken(reason)),
+            match refusal(state, &task) {
+                Some(failure) => self.fail(task.ticket(), failure),
                 None => running = self.work_on(state, task, running),
             }
         }
@@ -147,6 +147,8 @@ impl StoreShard {
                 self.answer(ticket, found);
             }
             Task::Keep(ticket, mut kept) => {
+                // The new state may no longer show the loss.
+                state.save_unrecovered();
                 state.repair.keep(&mut kept);
                 self.close_staged();
                 self.jobs.push(Job::Keep(ticket, kept));
@@ -217,6 +219,23 @@ impl StoreShard {
             let failed = jobs.into_iter().filter_map(failed);
             let failed: Vec<_> = failed.map(|ticket| Completion::Failed(ticket, gone())).collect();
             (self.state.complete)(failed);
+        }
+    }
+}
+
+/// A failed store refuses everything, and a read-only one everything but queries.
+fn refusal(state: &StoreState, task: &Task) -> Option<StoreFailure> {
+    match (state.poison.get(), task) {
+        (Some(reason), _) => Some(StoreFailure::Broken(reason.clone())),
+        (None, Task::Answer(..)) => None,
+        // Coordinators route around it as they do around a full disk.
+        (None, _) => {
+            let reason = state.missing_refusal()?;
+            if let Task::Keep(_, new) = task {
+                let stored = state.repair.kept().0.map(|kept| kept.declared.state.version);
+                state.is_outdated.fetch_or(Some(new.declared.state.version) > stored, Relaxed);
+            }
+            Some(StoreFailure::Full(reason))
         }
     }
 }

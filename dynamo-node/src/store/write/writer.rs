@@ -7,6 +7,7 @@
 //! A failed commit is never retried, since the journal's state is then unknown. The process must restart and
 //! recover.
 
+use std::io;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender};
 use std::sync::{Arc, PoisonError};
@@ -80,7 +81,7 @@ struct Batch {
 }
 
 impl Writer {
-    /// Runs until all shards have stopped or a commit fails.
+    /// Runs until all shards have stopped, a commit fails or files are missing.
     pub(crate) fn work(mut self) {
         if let Err(error) = self.work_on() {
             self.state.engine_failed("cannot write the journal", &error);
@@ -158,6 +159,9 @@ impl Writer {
         }
         let wants_sync = batch.waiting.iter().any(|&(_, wanted)| wanted == Durability::Synced);
         if !batch.rows.is_empty() {
+            if batch.protocol > self.state.directory.protocol() {
+                self.require_journal()?;
+            }
             // Raise the format first, or an older release would mistake new rows for corruption.
             self.state.directory.raise_format(batch.protocol)?;
             let mode = if wants_sync { Durability::Synced } else { Durability::Buffered };
@@ -178,6 +182,8 @@ impl Writer {
         } else if wants_sync {
             self.sync()?;
         }
+        // After the sync, so that no removal before it is missed.
+        self.require_journal()?;
         if !self.state.counters.is_disk_full.load(Relaxed) {
             self.state.engine.enable_compression(self.state.directory.protocol(), REPLAY_BYTES_MAX)?;
         }
@@ -192,6 +198,12 @@ impl Writer {
         }
         self.wake_maintenance(batch.bytes as u64);
         Ok(())
+    }
+
+    /// Stops the writer if a restart would not find the journal. As in a crash, operations that are already
+    /// applied never complete: they may have been replicated, so they have not failed either.
+    fn require_journal(&self) -> io::Result<()> {
+        if self.state.check_journal() { Ok(()) } else { Err(io::ErrorKind::NotFound.into()) }
     }
 
     /// Adds the rows for the leaves and sizes that a batch changes.
@@ -213,7 +225,7 @@ impl Writer {
                 && !scheduler.is_out_of_space()
                 && !scheduler.is_backing_off()
                 && !repair.awaits_writer()
-                && state.poison.get().is_none()
+                && !state.is_stopped()
         };
         while state.engine.memtable_bytes() > most && can_progress() {
             _ = self.maintenance.try_send(());

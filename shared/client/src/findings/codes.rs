@@ -123,9 +123,9 @@ codes! { frozen {
         "`dynamo-ctl status --from all` shows whether it can reach its peers.",
         "It catches up within seconds once it can reach them.";
     Refuses "refuses":
-        "A node is rejecting writes, usually because its disk is full.",
+        "A node is rejecting writes, usually because its disk is full or its data files were removed.",
         "`dynamo-ctl node show NODE` shows the free space; the finding shows how much is required.",
-        "Free disk space. The node resumes writes automatically.";
+        "Free disk space, and the node resumes writes automatically. If its data files were removed, take a backup first, then restart it.";
     Uncompared "uncompared":
         "A node has not finished anti-entropy repair since it started. Its \"not found\" responses for unrepaired partitions do not count towards R.",
         "`dynamo-ctl repair status` shows its last repair with each peer.",
@@ -195,7 +195,7 @@ codes! { frozen {
         "`dynamo-ctl conflict stats` counts the siblings.",
         "Resolve the siblings as usual. Fewer ring changes mean less truncation.";
     DamagedRecords "damaged-records":
-        "A node found corrupt records on its disk.",
+        "A node found corrupt records, blocks or files on its disk.",
         "Check the disk and the kernel log.",
         "`dynamo-ctl repair verify --node NODE --wait` restores them from other replicas. The count resets when the node restarts.";
     ComparisonOverdue "comparison-overdue":
@@ -319,6 +319,10 @@ codes! { frozen {
         "A zone responds to this host, but is cut off from the larger part of the cluster.",
         "The finding says which requests still work. Run `dynamo-ctl doctor` in another zone to see the other side.",
         "Restore the network between the zones, and do not remove nodes. Until then, send clients to the larger part.";
+    DataLoss "data-loss":
+        "A node lost data while no intact replica was left to rebuild it from, so keys may be missing or outdated.",
+        "The finding gives the time and the partitions. The node's log names the corrupt files.",
+        "Restore an earlier backup with `dynamo-ctl restore --deleted`. The finding stays until `dynamo-ctl repair verify --acknowledge-loss`.";
 } }
 
 /// There is no finding of that name.

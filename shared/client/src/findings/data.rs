@@ -1,5 +1,4 @@
-//! Findings about data: old hints, siblings, corruption, quarantine, overdue repair and blocked tombstone
-//! collection.
+//! Findings about data: old hints, siblings, quarantine, overdue repair and blocked tombstone collection.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +7,7 @@ use shared::wire::look::Liveness;
 use shared::wire::repair::{HeldUp, RepairStatus, Round, TaskKind};
 
 use super::facts::{Facts, NodeFacts, SelfReport};
-use super::{Check, Diagnosis, Risk, Severity, count, few, sibling_limit, time};
+use super::{Check, Details, Diagnosis, Risk, Severity, count, few, integrity, sibling_limit, time};
 
 pub(super) const COMPARING: Risk =
     Risk::Reversible("extra disk reads on the replicas; client requests take priority");
@@ -16,12 +15,12 @@ pub(super) const COMPARING: Risk =
 /// For this long after a peer is back, requests that it missed are not held against it.
 const RETURNED_MS: u64 = 60_000;
 
-pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
+pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
     hints(facts, findings);
     findings.extend(sibling_limit::check(facts));
     siblings(facts, findings);
     for (node, told) in facts.told() {
-        damage(node, told, findings);
+        findings.extend(integrity::corruption(details, node, told));
         comparisons(facts, node, told, findings);
     }
     quarantine(facts, findings);
@@ -140,27 +139,6 @@ fn siblings(facts: &Facts, findings: &mut Vec<Diagnosis>) {
             .advise("this affects keys that many different nodes have coordinated; fewer ring changes mean less truncation"),
         );
     }
-}
-
-fn damage(node: &NodeFacts, told: &SelfReport, findings: &mut Vec<Diagnosis>) {
-    if told.damaged_records == 0 {
-        return;
-    }
-    let name = &node.name;
-    let what = format!("{name} has found {} since it started", count(told.damaged_records, "corrupt record"));
-    findings.push(
-        Diagnosis::new(
-            Severity::Warning,
-            Check::DamagedRecords,
-            what,
-            format!("repair verify --node {name} --wait"),
-        )
-        .of(name)
-        .shown_by(format!("it started {} ago", time(told.uptime_ms)))
-        .advise(
-            "check the disk; verification reads all records and restores corrupt ones from other replicas; the count resets on restart",
-        ),
-    );
 }
 
 fn comparisons(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mut Vec<Diagnosis>) {

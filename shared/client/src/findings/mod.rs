@@ -20,7 +20,8 @@
 //! | `past` | Resolved findings |
 //! | [`clocks`], `clock_skew` | Clock skew |
 //! | `quorums` | Unavailable and under-replicated partitions |
-//! | `data`, `sibling_limit` | Hints, siblings, corruption, quarantine, repair and tombstones |
+//! | `data`, `sibling_limit` | Hints, siblings, quarantine, repair and tombstones |
+//! | `integrity` | Missing store files, corruption and data loss |
 //! | `load`, `slow_replicas` | Data skew, hot spots, latency and disk space |
 //! | `work`, [`background`] | Ring changes, transfers and other background work |
 //! | `certificates`, [`authorities`] | Certificate expiry; CA expiry and rotation |
@@ -42,6 +43,7 @@ mod details;
 mod diagnosis;
 pub mod evidence;
 pub mod facts;
+mod integrity;
 mod links;
 mod load;
 mod maintenance;
@@ -107,14 +109,13 @@ fn frozen(mut findings: Vec<Diagnosis>) -> Vec<Finding> {
 fn unordered(facts: &Facts, details: &Details<'_>) -> Vec<Diagnosis> {
     let mut findings = Vec::new();
     absence::look(facts, &mut findings);
-    for look in [paths::look, links::look, capacity::look] {
+    for look in [paths::look, links::look, capacity::look, nodes::look, integrity::losses] {
         look(facts, details, &mut findings);
     }
-    nodes::look(facts, &mut findings);
     quorums::look(facts, details, &mut findings);
     clocks::look(facts, &mut findings);
     work::look(facts, details, &mut findings);
-    data::look(facts, &mut findings);
+    data::look(facts, details, &mut findings);
     requests::errors(details, &mut findings);
     outages::look(facts, details, &mut findings);
     load::look(facts, details, &mut findings);

@@ -7,14 +7,14 @@ use shared::wire::vitals::{EpisodeKind, Loss};
 
 use super::data::COMPARING;
 use super::facts::{Facts, NodeFacts, SelfReport};
-use super::{Check, Diagnosis, Severity, count, few, size, time};
+use super::{Check, Details, Diagnosis, Severity, count, few, integrity, size, time};
 use crate::near::free_name;
 use crate::shell::quoted;
 
 /// A member that starts with an empty store has found the others within this time.
 const FOUND_MS: u64 = 10_000;
 
-pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
+pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
     for node in &facts.nodes {
         findings.extend(twin(facts, node));
         match &node.told {
@@ -22,11 +22,9 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
             Err(_) => {}
             Ok(told) => {
                 told_by(facts, node, told, findings);
-                findings.extend(
-                    [refusal(facts, node, told), refill(node, told), late(facts, node, told)]
-                        .into_iter()
-                        .flatten(),
-                );
+                let refusal =
+                    integrity::missing_files(details, node, told).or_else(|| refusal(facts, node, told));
+                findings.extend([refusal, refill(node, told), late(facts, node, told)].into_iter().flatten());
             }
         }
     }

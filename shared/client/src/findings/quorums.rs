@@ -111,7 +111,9 @@ fn remedy(lost: &[&PartitionHealth]) -> &'static str {
     let is_full =
         lost.iter().any(|partition| partition.writes == Service::Refused && !partition.full.is_empty());
     match (is_full, is_missing) {
-        (true, false) => "free disk space on the nodes that reject writes; they resume automatically",
+        (true, false) => {
+            "free disk space on the nodes that reject writes, unless their findings name another cause"
+        }
         (true, true) => {
             "free disk space on the nodes that reject writes, and bring the missing nodes back; use `node replace` for permanently lost nodes"
         }

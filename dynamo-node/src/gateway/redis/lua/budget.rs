@@ -3,7 +3,7 @@
 use std::cell::{Cell, OnceCell};
 use std::time::{Duration, Instant};
 
-use super::{Error, failed};
+use super::{Error, exceeded};
 
 const STEPS_MAX: usize = 10_000_000;
 
@@ -25,17 +25,20 @@ impl Budget {
     pub(super) fn spend(&self, steps: usize) -> mlua::Result<()> {
         self.steps.set(self.steps.get().saturating_add(steps));
         if self.steps.get() > STEPS_MAX {
-            return Err(self.stop(failed(&format!("limit of {STEPS_MAX} instructions exceeded"))));
+            return Err(self.stop(exceeded(&format!("limit of {STEPS_MAX} instructions"))));
         }
         Ok(())
     }
 
     /// Fails if the script was stopped or is out of time.
     pub(super) fn check(&self) -> mlua::Result<()> {
-        if self.stopped.get().is_some() || self.started.elapsed() > TIME_MAX {
-            return Err(self.stop(failed(&format!("time limit of {TIME_MAX:?} exceeded"))));
-        }
-        Ok(())
+        self.interruption().map_or(Ok(()), |reason| Err(self.stop(reason)))
+    }
+
+    /// Why the script may not continue.
+    pub(super) fn interruption(&self) -> Option<Error> {
+        let is_late = self.started.elapsed() > TIME_MAX;
+        self.stopped().or_else(|| is_late.then(|| exceeded(&format!("time limit of {TIME_MAX:?}"))))
     }
 
     /// Ends the script. The first reason is its reply.

@@ -14,14 +14,20 @@ pub(super) fn line(bytes: &[u8]) -> String {
 }
 
 /// The arguments of `redis.call`; `None` if one is neither a string nor a number.
-pub(super) fn words(table: &Table, count: usize) -> mlua::Result<Option<Vec<Bytes>>> {
-    let (mut words, mut copied) = (Vec::new(), Copied(0));
+pub(super) fn words(
+    lua: &Lua,
+    table: &Table,
+    count: usize,
+    budget: &Budget,
+) -> mlua::Result<Option<Vec<Bytes>>> {
+    let (mut words, mut copied) = (Vec::new(), Copied(lua.used_memory(), budget));
     for index in 1..=count {
         words.push(match table.raw_get(index)? {
             Value::String(text) => copied.bytes(&text.as_bytes())?,
-            Value::Integer(number) => number.to_string().into(),
-            Value::Number(number) => number.to_string().into(),
-            _ => return Ok(None),
+            other => match digits(&other) {
+                Some(digits) => digits.into(),
+                None => return Ok(None),
+            },
         });
     }
     Ok(Some(words))
@@ -50,14 +56,14 @@ fn sequence(lua: &Lua, replies: impl IntoIterator<Item = Reply>, budget: &Budget
     Ok(Value::Table(table))
 }
 
-pub(super) fn to_reply(value: &Value) -> mlua::Result<Reply> {
-    Copied(0).reply(value, 0)
+pub(super) fn to_reply(value: &Value, budget: &Budget) -> mlua::Result<Reply> {
+    Copied(0, budget).reply(value, 0)
 }
 
-/// The bytes taken out of the interpreter.
-struct Copied(usize);
+/// The bytes taken out of the interpreter, and the budget for the time that takes.
+struct Copied<'a>(usize, &'a Budget);
 
-impl Copied {
+impl Copied<'_> {
     fn add(&mut self, bytes: usize) -> mlua::Result<()> {
         self.0 += bytes;
         if self.0 > MEMORY_BYTES_MAX { Err(mlua::Error::MemoryError(String::new())) } else { Ok(()) }
@@ -79,17 +85,60 @@ impl Copied {
             Value::Table(_) if depth == DEPTH_MAX => {
                 return Err(mlua::Error::runtime("the reply is nested too deeply"));
             }
-            Value::Table(table) => match (table.raw_get("err")?, table.raw_get("ok")?) {
-                (Value::String(text), _) => Reply::Error(Error(line(&self.bytes(&text.as_bytes())?))),
-                (_, Value::String(text)) => Reply::Line(line(&self.bytes(&text.as_bytes())?)),
-                _ => Reply::Array(
-                    table
-                        .sequence_values()
-                        .map(|value| self.reply(&value?, depth + 1))
-                        .collect::<Result<_, _>>()?,
-                ),
-            },
+            Value::Table(table) => self.table(table, depth + 1)?,
             _ => Reply::Null,
         })
+    }
+
+    /// A table is an array, unless one of its fields names another type.
+    fn table(&mut self, table: &Table, depth: usize) -> mlua::Result<Reply> {
+        self.1.check()?;
+        let mut all = Vec::new();
+        Ok(if let Some(text) = self.field(table, "err")? {
+            Reply::Error(Error(line(&text)))
+        } else if let Some(text) = self.field(table, "ok")? {
+            Reply::Line(line(&text))
+        } else if let Some(digits) = digits(&table.raw_get("double")?) {
+            self.add(digits.len())?;
+            Reply::Double(digits)
+        } else if let Some(digits) = self.field(table, "big_number")? {
+            let digits =
+                str::from_utf8(&digits).map_err(|_| mlua::Error::runtime("big_number is not a number"))?;
+            Reply::BigNumber(digits.replace(['\r', '\n'], " "))
+        } else if let Value::Table(verbatim) = table.raw_get("verbatim_string")?
+            && let Some(format) = self.field(&verbatim, "format")?
+            && let Some(text) = self.field(&verbatim, "string")?
+        {
+            Reply::Verbatim(std::array::from_fn(|at| format.get(at).copied().unwrap_or(b' ')), text)
+        } else if let Value::Table(map) = table.raw_get("map")? {
+            map.for_each(|key: Value, value: Value| {
+                all.extend([self.reply(&key, depth)?, self.reply(&value, depth)?]);
+                Ok(())
+            })?;
+            Reply::MixedMap(all)
+        } else if let Value::Table(set) = table.raw_get("set")? {
+            set.for_each(|member: Value, _: Value| {
+                self.reply(&member, depth).map(|member| all.push(member))
+            })?;
+            Reply::MixedSet(all)
+        } else {
+            for value in table.sequence_values::<Value>() {
+                all.push(self.reply(&value?, depth)?);
+            }
+            Reply::Array(all)
+        })
+    }
+
+    fn field(&mut self, table: &Table, name: &str) -> mlua::Result<Option<Bytes>> {
+        table.raw_get::<Value>(name)?.as_string().map(|text| self.bytes(&text.as_bytes())).transpose()
+    }
+}
+
+/// The shortest decimal that reads back as the same number, or `inf` or `nan`.
+fn digits(value: &Value) -> Option<String> {
+    match value {
+        Value::Integer(number) => Some(number.to_string()),
+        Value::Number(number) => Some(number.to_string().to_ascii_lowercase()),
+        _ => None,
     }
 }

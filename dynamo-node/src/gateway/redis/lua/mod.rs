@@ -2,7 +2,8 @@
 
 mod budget;
 mod convert;
-mod json;
+mod json_decode;
+mod json_encode;
 mod pattern;
 #[cfg(test)]
 mod tests;
@@ -13,6 +14,7 @@ use std::sync::OnceLock;
 
 use bytes::Bytes;
 use mlua::chunk::ChunkMode;
+use mlua::state::{GcIncParams, GcMode};
 use mlua::{Function, HookTriggers, Lua, LuaOptions, LuaString, StdLib, Table, Value, VmState};
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 
@@ -24,14 +26,27 @@ const SOURCE_BYTES_MAX: usize = 128 << 10;
 
 const MEMORY_BYTES_MAX: usize = 32 << 20;
 
+/// Lua 5.1 does not collect when an allocation fails, and its incremental steps fall behind large strings. So a whole
+/// collection runs whenever the heap has grown to this percentage.
+const GC_PAUSE: i32 = 125;
+
+/// The deepest nesting of JSON arrays and objects.
+const JSON_DEPTH_MAX: usize = 128;
+
 /// The budget is checked after so many instructions. One of them can copy megabytes.
 const HOOK_INTERVAL: u32 = 100;
 
 /// The cost of a caught error, which can hold memory outside the interpreter.
 const ERROR_STEPS: usize = 1000;
 
+/// How Lua reports a failed allocation.
+const NO_MEMORY: &str = "not enough memory";
+
 /// Runs a command for a script. The outer error ends the script, and cannot be caught.
-pub(super) type Host<'a> = dyn FnMut(&[Bytes]) -> Result<Outcome, Error> + 'a;
+pub(super) type Host<'a> = dyn FnMut(&[Bytes], &mut Reserve<'_>) -> Result<Outcome, Error> + 'a;
+
+/// Counts bytes against the script's memory until the command returns. Fails if it is out of memory or time.
+pub(super) type Reserve<'a> = dyn FnMut(usize) -> Result<(), Error> + 'a;
 
 pub(super) fn sha1_hex(bytes: &[u8]) -> String {
     digest(&SHA1_FOR_LEGACY_USE_ONLY, bytes).as_ref().iter().fold(String::new(), |mut hex, byte| {
@@ -63,20 +78,21 @@ pub(super) fn run(source: &[u8], keys: &[Bytes], arguments: &[Bytes], host: &mut
         }
         let natives = natives(&lua, &budget)?;
         let call = scope.create_function_mut(|lua, (words, count): (Table, usize)| {
-            let outcome = match convert::words(&words, count)? {
-                Some(words) => host(&words).map_err(|error| budget.stop(error))?,
+            let outcome = match convert::words(lua, &words, count, &budget)? {
+                Some(words) => call_host(lua, &budget, host, &words).map_err(|error| budget.stop(error))?,
                 None => Err(Error::new("Lua redis lib command arguments must be strings or integers")),
             };
             convert::to_lua(lua, outcome.unwrap_or_else(Reply::Error), &budget)
         })?;
         natives.raw_set("call", call)?;
         let start: Function = prelude(&lua)?.call(natives)?;
+        lua.gc_set_mode(GcMode::Incremental(GcIncParams::default().pause(GC_PAUSE).step_multiplier(0)));
         let hooked = Rc::clone(&budget);
         lua.set_global_hook(HookTriggers::new().every_nth_instruction(HOOK_INTERVAL), move |_, _| {
             hooked.spend(HOOK_INTERVAL as usize).and_then(|()| hooked.check()).map(|()| VmState::Continue)
         })?;
         let (has_returned, value): (bool, Value) = start.call(script)?;
-        Ok(match convert::to_reply(&value)? {
+        Ok(match convert::to_reply(&value, &budget)? {
             reply if has_returned => Ok(reply),
             Reply::Error(error) => Err(error),
             Reply::Bulk(message) => Err(failed(&convert::line(&message))),
@@ -84,6 +100,14 @@ pub(super) fn run(source: &[u8], keys: &[Bytes], arguments: &[Bytes], host: &mut
         })
     });
     budget.stopped().map_or_else(|| result.unwrap_or_else(|error| Err(failed(&message(&error)))), Err)
+}
+
+fn call_host(lua: &Lua, budget: &Budget, host: &mut Host<'_>, words: &[Bytes]) -> Result<Outcome, Error> {
+    let mut used = lua.used_memory() + words.iter().map(Bytes::len).sum::<usize>();
+    host(words, &mut |bytes| {
+        used += bytes;
+        if used > MEMORY_BYTES_MAX { Err(out_of_memory()) } else { budget.interruption().map_or(Ok(()), Err) }
+    })
 }
 
 fn compile(source: &[u8], libraries: StdLib) -> Result<(Lua, Function), Error> {
@@ -125,8 +149,8 @@ fn natives(lua: &Lua, budget: &Rc<Budget>) -> mlua::Result<Table> {
         };
     }
     define!("find", pattern::find);
-    define!("encode", |lua, budget, value: Value| json::encode(lua, budget, &value));
-    define!("decode", |lua, budget, text: LuaString| json::decode(lua, budget, &text.as_bytes()));
+    define!("encode", |lua, budget, value: Value| json_encode::encode(lua, budget, &value));
+    define!("decode", |lua, budget, text: LuaString| json_decode::decode(lua, budget, &text.as_bytes()));
     define!("caught", caught);
     define!("spend", |_, budget: &Budget, steps| budget.spend(steps));
     natives.raw_set("sha1hex", lua.create_function(|_, text: LuaString| Ok(sha1_hex(&text.as_bytes())))?)?;
@@ -143,8 +167,8 @@ fn caught(lua: &Lua, budget: &Budget, error: Value) -> mlua::Result<Value> {
         Value::Error(error) => Value::String(lua.create_string(message(&error))?),
         error => error,
     };
-    if error.as_string().is_some_and(|text| *text == "not enough memory") {
-        return Err(budget.stop(failed(&format!("memory limit of {} MiB exceeded", MEMORY_BYTES_MAX >> 20))));
+    if error.as_string().is_some_and(|text| *text == NO_MEMORY) {
+        return Err(budget.stop(out_of_memory()));
     }
     Ok(error)
 }
@@ -153,7 +177,7 @@ fn caught(lua: &Lua, budget: &Budget, error: Value) -> mlua::Result<Value> {
 fn message(error: &mlua::Error) -> String {
     match error {
         mlua::Error::CallbackError { cause, .. } => message(cause),
-        mlua::Error::MemoryError(_) => "not enough memory".to_owned(),
+        mlua::Error::MemoryError(_) => NO_MEMORY.to_owned(),
         mlua::Error::RuntimeError(text) | mlua::Error::SyntaxError { message: text, .. } => {
             convert::line(text.lines().next().unwrap_or_default().as_bytes())
         }
@@ -162,5 +186,19 @@ fn message(error: &mlua::Error) -> String {
 }
 
 fn failed(why: &str) -> Error {
-    Error::new(format_args!("{why}; the script wrote nothing"))
+    if why == NO_MEMORY {
+        out_of_memory()
+    } else {
+        Error::new(format_args!("{why}; the script wrote nothing"))
+    }
+}
+
+fn out_of_memory() -> Error {
+    exceeded(&format!("memory limit of {} MiB", MEMORY_BYTES_MAX >> 20))
+}
+
+fn exceeded(limit: &str) -> Error {
+    Error::new(format_args!(
+        "{limit} exceeded; the script wrote nothing: do less in one script [script-limit]"
+    ))
 }

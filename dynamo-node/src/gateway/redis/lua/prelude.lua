@@ -119,19 +119,26 @@ local function gsub(text, pattern, with, limit)
 end
 string.gsub = gsub
 
--- Random numbers. Lua's own generator is shared by the whole process.
+-- Random numbers. Lua's own generator is shared by the whole process. This is POSIX lrand48, so a seed gives the same
+-- sequence as in Redis. Its state is kept in halves of 24 bits, whose products a double holds exactly.
 
-local MODULUS, state = 2147483647, nil
+local truncate, upper, lower = math.modf, nil, nil
 
-function math.randomseed(seed) state = floor(seed) % (MODULUS - 1) + 1 end
+function math.randomseed(seed)
+  seed = abs(seed) < 2 ^ 63 and truncate(seed) % 2 ^ 32 or 0
+  upper, lower = floor(seed / 2 ^ 8), seed % 2 ^ 8 * 2 ^ 16 + 0x330E
+end
 math.randomseed(native.seed)
 
 function math.random(low, high)
-  state = state * 48271 % MODULUS
-  if not low then return state / MODULUS end
+  local product = lower * 0xECE66D + 11
+  upper, lower = (upper * 0xECE66D + lower * 0x5DE + floor(product / 2 ^ 24)) % 2 ^ 24, product % 2 ^ 24
+  local fraction = (upper * 2 ^ 7 + floor(lower / 2 ^ 17)) % (2 ^ 31 - 1) / (2 ^ 31 - 1)
+  if not low then return fraction end
   if not high then low, high = 1, low end
-  if high - low < 0 then error("bad argument to 'random' (interval is empty)", 2) end
-  return floor(low + state / MODULUS * (high - low + 1))
+  low, high = truncate(low), truncate(high)
+  if high < low then error("bad argument to 'random' (interval is empty)", 2) end
+  return low + floor(fraction * (high - low + 1))
 end
 
 -- The libraries of Redis

@@ -6,7 +6,7 @@ use proptest::test_runner::RngSeed;
 use super::*;
 
 fn eval(source: &str) -> Outcome {
-    run(source.as_bytes(), &[], &[], &mut |_| Err(Error::new("stopped by the host")))
+    run(source.as_bytes(), &[], &[], &mut |_, _| Err(Error::new("stopped by the host")))
 }
 
 #[track_caller]
@@ -55,12 +55,48 @@ fn memory_and_nesting_are_limited() {
     assert_fails(&format!("{copies} return t"), "memory");
     assert_fails(&format!("{copies} redis.call(unpack(t))"), "memory");
     assert_fails("local t = {} t[1] = t return t", "nested");
+    assert_fails("local t = {} t.map = {t} return t", "nested");
     assert_fails("local t = {} t.t = t cjson.encode(t)", "nesting");
     assert_fails("cjson.decode(('['):rep(1e4))", "recursion");
     assert_fails("return ('a'):rep(1e4):match(('a?'):rep(1e4))", "too complex");
     assert_fails("local function f() return 1 + f() end f()", "stack overflow");
     assert_fails("unpack({}, 0, 2^31 - 1)", "index");
 }
+
+#[test]
+fn garbage_does_not_exhaust_the_memory_limit() {
+    let source = "local s, kept = ('a'):rep(1e3):rep(1e3), {}
+                  for i = 1, 18 do kept[i] = i .. s end
+                  for i = 1, 60 do local temporary = s .. i end
+                  return #kept";
+    assert_eq!(eval(source), Ok(Reply::Integer(18)));
+}
+
+fn eval_with(source: &str, argument: impl Into<Bytes>) -> Outcome {
+    run(source.as_bytes(), &[], &[argument.into()], &mut |_, _| Ok(Ok(Reply::Null)))
+}
+
+/// No sequence of these is valid for cjson alone.
+const JSON_PARTS: &[&str] = &[
+    "[",
+    "]",
+    "{",
+    "}",
+    ",",
+    ":",
+    " ",
+    "\"",
+    "\\",
+    "\"k\":",
+    "{\"k\":",
+    "[true]",
+    "null",
+    "-1.5 ",
+    "\"é\\n\"",
+    "\"\\ud83d",
+    "\\ude00\"",
+    "\"\\u00e9\"",
+];
 
 const PATTERN_PARTS: &[&str] = &[
     "a", "b", ".", "%a", "%D", "%s", "%(", "[a-b]", "[^%d]", "[]a-]", "*", "+", "-", "?", "(", ")", "(.)",
@@ -69,6 +105,27 @@ const PATTERN_PARTS: &[&str] = &[
 
 proptest! {
     #![proptest_config(ProptestConfig { cases: 1500, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn json_is_decoded_as_by_a_strict_parser(parts in vec(select(JSON_PARTS), 0..5)) {
+        let parse = |json: &[u8]| serde_json::from_slice::<serde_json::Value>(json).ok();
+        let found = match eval_with("return cjson.encode(cjson.decode(ARGV[1]))", parts.concat()) {
+            Ok(Reply::Bulk(json)) => parse(&json),
+            _ => None,
+        };
+        // Lua has one kind of empty table.
+        let text = |value: serde_json::Value| value.to_string().replace("[]", "{}");
+        prop_assert_eq!(found.map(text), parse(parts.concat().as_bytes()).map(text));
+    }
+
+    #[test]
+    fn json_keeps_any_string_and_number(bytes in vec(any::<u8>(), 0..20), number in any::<f64>()) {
+        let source = format!(
+            "pcall(cjson.decode, ARGV[1])
+             return cjson.decode(cjson.encode(ARGV[1])) == ARGV[1] and cjson.decode('{number:?}') == {number:?}"
+        );
+        prop_assert_eq!(eval_with(&source, bytes), Ok(Reply::Integer(1)));
+    }
 
     #[test]
     fn patterns_match_as_in_lua(text in "[aab1 ()^]{0,8}", parts in vec(select(PATTERN_PARTS), 0..5), from in -3..6) {

@@ -90,6 +90,7 @@ fn on_own_clock(at_ms: u64, report: &NodeReport) -> NodeReport {
     if behind_ms.unsigned_abs() > CLOCK_RIGHT_MS {
         let outages = report.peers.iter_mut().flat_map(|peer| &mut peer.outages);
         let times = outages.flat_map(|outage| outage.until_ms.iter_mut().chain([&mut outage.from_ms]));
+        let times = times.chain(report.integrity.loss.iter_mut().flat_map(|loss| &mut loss.at_ms));
         for time in times.chain(report.backups.iter_mut().map(|backup| &mut backup.at_ms)) {
             *time = time.saturating_add_signed(behind_ms);
         }

@@ -1,28 +1,13 @@
-//! `cjson.encode` and `cjson.decode`. Each byte of JSON costs one step.
+//! `cjson.encode`. Each byte of JSON costs one step.
 
-use std::fmt;
+use mlua::{Error, Lua, LuaString, Table, Value};
 
-use mlua::{Error, IntoLua, Lua, LuaString, Table, Value};
-use serde::de::{self, DeserializeSeed, MapAccess, SeqAccess, Visitor};
-
-use super::Budget;
-
-/// The same as the limit of the decoder.
-const DEPTH_MAX: usize = 128;
+use super::{Budget, JSON_DEPTH_MAX};
 
 pub(super) fn encode(lua: &Lua, budget: &Budget, value: &Value) -> mlua::Result<LuaString> {
     let mut encoder = Encoder { lua, budget, json: Vec::new() };
     encoder.value(value, 0)?;
     lua.create_string(encoder.json)
-}
-
-pub(super) fn decode(lua: &Lua, budget: &Budget, json: &[u8]) -> mlua::Result<Value> {
-    budget.spend(json.len())?;
-    let mut parser = serde_json::Deserializer::from_slice(json);
-    Decoder(lua, budget)
-        .deserialize(&mut parser)
-        .and_then(|value| parser.end().map(|()| value))
-        .map_err(Error::runtime)
 }
 
 struct Encoder<'a> {
@@ -48,7 +33,7 @@ impl Encoder<'_> {
             Value::Nil | Value::LightUserData(_) => self.write(b"null"),
             Value::Boolean(flag) => self.write(if *flag { b"true" } else { b"false" }),
             Value::String(text) => self.string(text),
-            Value::Table(_) if depth == DEPTH_MAX => {
+            Value::Table(_) if depth == JSON_DEPTH_MAX => {
                 Err(Error::runtime("Cannot serialise, excessive nesting"))
             }
             Value::Table(table) => self.table(table, depth + 1),
@@ -101,56 +86,5 @@ impl Encoder<'_> {
                 self.write(b"}")
             }
         }
-    }
-}
-
-/// Builds Lua values directly, so that they count against the memory limit.
-#[derive(Clone, Copy)]
-struct Decoder<'a>(&'a Lua, &'a Budget);
-
-impl<'de> DeserializeSeed<'de> for Decoder<'_> {
-    type Value = Value;
-
-    fn deserialize<D: de::Deserializer<'de>>(self, parser: D) -> Result<Value, D::Error> {
-        self.1.check().map_err(de::Error::custom)?;
-        parser.deserialize_any(self)
-    }
-}
-
-macro_rules! scalars {
-    ($($visit:ident: $type:ty),*) => {$(
-        fn $visit<E: de::Error>(self, value: $type) -> Result<Value, E> {
-            value.into_lua(self.0).map_err(E::custom)
-        }
-    )*};
-}
-
-impl<'de> Visitor<'de> for Decoder<'_> {
-    type Value = Value;
-
-    scalars!(visit_bool: bool, visit_i64: i64, visit_u64: u64, visit_f64: f64, visit_str: &str);
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("JSON")
-    }
-
-    fn visit_unit<E>(self) -> Result<Value, E> {
-        Ok(Value::NULL)
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Value, A::Error> {
-        let table = self.0.create_table().map_err(de::Error::custom)?;
-        while let Some(item) = items.next_element_seed(self)? {
-            table.raw_push(item).map_err(de::Error::custom)?;
-        }
-        Ok(Value::Table(table))
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Value, A::Error> {
-        let table = self.0.create_table().map_err(de::Error::custom)?;
-        while let Some((key, value)) = entries.next_entry_seed(self, self)? {
-            table.raw_set(key, value).map_err(de::Error::custom)?;
-        }
-        Ok(Value::Table(table))
     }
 }

@@ -1,0 +1,76 @@
+//! What `repair verify` cannot find by reading records: discarded blocks, missing files and data loss.
+
+use dynamo_client::Observer;
+use shared::wire::cluster::NodeView;
+use shared::wire::control::{Command, Query, Report};
+use shared::wire::node::StoreIntegrity;
+
+use crate::command::repair::scope::ScopeArgs;
+use crate::members::{not_done_by, strange};
+use crate::prelude::*;
+
+/// The first protocol with [`StoreIntegrity`].
+const PROTOCOL: u16 = 4;
+
+/// `None` if the node's release does not report it.
+pub(super) async fn fetch(observer: &Observer, node: &NodeView) -> Result<Option<StoreIntegrity>, Problem> {
+    match observer.query(node.address, &Query::Node).await {
+        Ok(Report::Node(report)) => Ok(Some(report.integrity)),
+        Ok(_) => Err(strange()),
+        Err(_) if node.program.as_ref().map_or(0, |program| program.speaks.number()) < PROTOCOL => Ok(None),
+        Err(error) => Err(not_done_by(&node.name, error)),
+    }
+}
+
+/// Acknowledges the loss of each selected node that reports one. Nothing changes unless all respond.
+pub(super) async fn acknowledge(app: &mut App, scope: &ScopeArgs, dry_run: bool) -> Result<(), Stop> {
+    let members = Members::find(app).await?;
+    let mut affected = Vec::new();
+    for node in scope.find(&members, &members.map().await?, None).await?.nodes {
+        if fetch(members.observer(), &node).await?.is_some_and(|integrity| integrity.loss.is_some()) {
+            affected.push(node);
+        }
+    }
+    if affected.is_empty() {
+        app.output.note("no data loss to acknowledge");
+    }
+    for node in affected {
+        if !dry_run {
+            let administrator =
+                app.administrator_at(&[node.address.to_string()]).await?.with_timeout(app.timeout());
+            let done = administrator.command(&[node.address], &Command::AcknowledgeLoss(())).await;
+            done.map_err(|error| not_done_by(&node.name, error))?;
+        }
+        let verb = if dry_run { "would acknowledge" } else { "acknowledged" };
+        app.output.note(&format!("{verb} the data loss on {}", node.name));
+    }
+    Ok(())
+}
+
+/// The text for the `FOUND` column.
+pub(super) fn describe(integrity: &StoreIntegrity) -> impl Iterator<Item = String> {
+    let corruptions = integrity.corruptions;
+    [
+        (corruptions > 0).then(|| format!("corrupt blocks or files since startup: {corruptions}")),
+        integrity.missing_path.as_ref().map(|_| "data files are missing".to_owned()),
+        integrity.loss.as_ref().map(|_| "unacknowledged data loss".to_owned()),
+    ]
+    .into_iter()
+    .flatten()
+}
+
+/// Fails if an operator has to act.
+pub(super) fn check(node: &str, integrity: &StoreIntegrity) -> Result<(), Problem> {
+    let problem = |error: String| Problem::new(Exit::Degraded, "damage-left", error);
+    if let Some(path) = &integrity.missing_path {
+        return Err(problem(format!("{node} has lost its data files and is read-only"))
+            .because(format!("{path} was removed or replaced"))
+            .try_this("take a backup before restarting the node; `dynamo-ctl doctor` has the steps"));
+    }
+    if integrity.loss.is_some() {
+        return Err(problem(format!("{node} may have lost data permanently"))
+            .because("no intact replica was left to rebuild it from")
+            .try_this("restore an earlier backup, then repeat this command with --acknowledge-loss"));
+    }
+    Ok(())
+}

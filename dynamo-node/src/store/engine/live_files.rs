@@ -1,0 +1,142 @@
+//! Detects that files of the open database were removed, renamed or replaced.
+//!
+//! Writes and syncs of an unlinked file succeed, so only a lookup by path shows whether a restart would find them.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, PoisonError};
+
+use lsm_tree::{AbstractTree, GlobalTableId};
+use rustix::fs::{AtFlags, CWD, StatxFlags, makedev, statx};
+use rustix::io::Errno;
+
+use super::Engine;
+use crate::store::format::layout::Space;
+
+/// A device and an inode.
+type FileId = (u64, u64);
+
+/// The identities of the database directory and of the active journal.
+pub(super) struct LiveFiles {
+    /// Keeps its inode number from being reused. The engine does that for the journal.
+    _directory: File,
+    directory_id: FileId,
+    journal: u64,
+    journal_id: FileId,
+}
+
+impl LiveFiles {
+    pub(super) fn of(database: &Path) -> io::Result<Self> {
+        let journal = numbers(database, ".jnl")?.pop_last().unwrap_or_default();
+        Ok(Self {
+            _directory: File::open(database)?,
+            directory_id: id_of(database)?,
+            journal,
+            journal_id: id_of(&journal_path(database, journal))?,
+        })
+    }
+}
+
+impl Engine {
+    /// The active journal or the database directory, if it is gone. Costs two path lookups.
+    pub(crate) fn missing_journal(&self) -> Option<PathBuf> {
+        let mut live = self.live_files.lock().unwrap_or_else(PoisonError::into_inner);
+        let path = journal_path(&self.path, live.journal);
+        // In this order: the engine deletes a journal only after it has created the next.
+        let is_missing = is_replaced(&path, live.journal_id);
+        let next = id_of(&journal_path(&self.path, live.journal + 1)).ok();
+        if (is_missing || next.is_some()) && is_replaced(&self.path, live.directory_id) {
+            return Some(self.path.clone());
+        }
+        if let Some(id) = next {
+            (live.journal, live.journal_id) = (live.journal + 1, id);
+            return None;
+        }
+        is_missing.then_some(path)
+    }
+
+    /// Any journal or table that is gone. Lists the database's directories.
+    pub(crate) fn missing_file(&self) -> Option<PathBuf> {
+        let is_open = self.database.read().unwrap_or_else(PoisonError::into_inner).is_some();
+        let journal = self.missing_journal();
+        if journal.is_some() || !is_open {
+            return journal;
+        }
+        let lacks_journal = |_| {
+            let expected = self.db().fjall.journal_count();
+            numbers(&self.path, ".jnl")
+                .is_ok_and(|found| found.len() < expected.min(self.db().fjall.journal_count()))
+        };
+        // One listing can race with a rotation.
+        if (0..3).all(lacks_journal) {
+            return Some(self.path.join("*.jnl"));
+        }
+        Space::ALL.into_iter().find_map(|space| self.missing_table(space))
+    }
+
+    fn missing_table(&self, space: Space) -> Option<PathBuf> {
+        let (tree, directory) = (self.tree(space), self.path(space).join("tables"));
+        // The engine deletes no table of a version that is in use.
+        let version = tree.current_version();
+        let found = match numbers(&directory, "") {
+            Ok(found) => found,
+            Err(error) => return is_gone(&error).then_some(directory),
+        };
+        let unlisted = version.iter_tables().filter(|table| !found.contains(&table.id()));
+        unlisted
+            .map(|table| table.path.to_path_buf())
+            .find(|path| id_of(path).is_err_and(|error| is_gone(&error)))
+    }
+
+    /// Opens all tables, if the descriptor cache can hold them. The engine opens a table at its first read, which
+    /// is too late once the file is deleted.
+    pub(crate) fn open_tables(&self) {
+        if self.flush_progress().1 > self.descriptors_max || self.missing_journal().is_some() {
+            return;
+        }
+        for space in Space::ALL {
+            let tree = self.tree(space);
+            let Some(cache) = &tree.tree_config().descriptor_table else { continue };
+            for table in tree.current_version().iter_tables() {
+                let id = GlobalTableId::from((tree.id(), table.id()));
+                if cache.access_for_table(&id).is_none()
+                    && let Ok(file) = File::open(&**table.path)
+                {
+                    cache.insert_for_table(id, Arc::new(file));
+                }
+            }
+        }
+    }
+}
+
+fn journal_path(database: &Path, number: u64) -> PathBuf {
+    database.join(format!("{number}.jnl"))
+}
+
+/// The numbers of the files that are named `<number><suffix>`.
+fn numbers(directory: &Path, suffix: &str) -> io::Result<BTreeSet<u64>> {
+    let number = |entry: fs::DirEntry| entry.file_name().to_str()?.strip_suffix(suffix)?.parse::<u64>().ok();
+    fs::read_dir(directory)?.filter_map(|entry| entry.map(number).transpose()).collect()
+}
+
+/// Asks for no timestamps: reading them can make the kernel update the inode at the next write.
+fn id_of(path: &Path) -> io::Result<FileId> {
+    match statx(CWD, path, AtFlags::empty(), StatxFlags::INO) {
+        Ok(file) => Ok((makedev(file.stx_dev_major, file.stx_dev_minor), file.stx_ino)),
+        Err(Errno::NOSYS) => fs::metadata(path).map(|file| (file.dev(), file.ino())),
+        Err(error) => Err(error.into()),
+    }
+}
+
+fn is_replaced(path: &Path, id: FileId) -> bool {
+    id_of(path).map_or_else(|error| is_gone(&error), |found| found != id)
+}
+
+/// Other errors, such as a lack of descriptors, say nothing about the file.
+fn is_gone(error: &io::Error) -> bool {
+    use io::ErrorKind::{NotADirectory, NotFound, StaleNetworkFileHandle};
+    matches!(error.kind(), NotFound | NotADirectory | StaleNetworkFileHandle)
+}
