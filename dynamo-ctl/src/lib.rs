@@ -9,6 +9,7 @@
 //! | `survey` | gathers the facts for findings |
 //! | [`output`], [`form`] | prints tables, JSON and CSV; row types that several commands share |
 //! | `change`, [`consent`] | checks the output options before a change; asks for confirmation |
+//! | `remote` | refuses paths that name a remote location |
 //! | `watch`, `poll`, `pages` | `--watch` and `--until`; waits for a condition; walks a paged list |
 //! | [`progress`], [`interrupt`] | shows the progress of long work; handles Ctrl-C |
 //! | [`dump`] | the format of `export` and `import` |
@@ -41,6 +42,7 @@ mod poll;
 mod prelude;
 pub mod problem;
 pub mod progress;
+mod remote;
 pub mod stdio;
 mod survey;
 #[cfg(test)]
@@ -86,7 +88,7 @@ pub fn run(arguments: &[OsString]) -> ExitCode {
     };
     let global = &invocation.global;
     let mut output = Output::of_process(global.output, global.color, global.verbose > 0);
-    if let Err(problem) = shape(&mut output, &invocation, &matches) {
+    if let Err(problem) = shape(&mut output, &invocation, &matches).and_then(|()| remote::refuse(&matches)) {
         output.problem(&problem);
         return problem.exit.code().into();
     }

@@ -42,7 +42,7 @@ const RESUME_WITHIN_MS: u64 = 6 * 3_600_000;
 /// The nodes record each completed backup in their audit logs and metrics.
 #[derive(Debug, Args)]
 pub(super) struct BackupCreate {
-    /// The backup directory; created if missing.
+    /// The backup directory, on a local or mounted file system; created if missing.
     #[arg(value_name = "DIR")]
     folder: PathBuf,
     /// Only these buckets [default: all].
