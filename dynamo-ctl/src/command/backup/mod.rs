@@ -4,8 +4,10 @@ mod announce;
 mod copier;
 mod create;
 mod delta;
+mod differences;
 mod folder;
 mod inspect;
+mod loader;
 mod lock;
 mod prune;
 pub(super) mod restore;
@@ -14,6 +16,7 @@ mod selection;
 mod settings;
 mod source;
 pub(super) mod throttle;
+mod value_limit;
 
 use crate::verb::{Entry, group, verb};
 

@@ -1,29 +1,25 @@
 //! `restore`: writes a backup into a cluster. By default it preserves later writes and deletes.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use dynamo_client::{Client, GetOptions, PutOptions};
-use futures_util::FutureExt;
-use shared::map::ConflictPolicy;
+use dynamo_client::{GetOptions, PutOptions};
+use shared::map::{ClusterSettings, ConflictPolicy};
 
-use super::folder::SavedBucket;
+use super::differences::{Guarantee, cluster_flags};
+use super::folder::{Manifest, SavedBucket};
+use super::loader::{Job, Loader, still_lifted};
 use super::salvage::Reader;
 use super::selection::Selection;
 use super::settings::Destination;
-use super::source::read_quorum;
 use super::throttle::{Limits, Throttle};
-use crate::command::import::apply::{ImportOptions, LineResult, Work};
-use crate::command::import::batches::Batches;
+use super::value_limit::ValueLimit;
+use crate::command::import::apply::{ImportOptions, LineResult};
 use crate::command::import::policy::{Absent, Fate, Policy};
 use crate::command::import::writes::Purpose;
-use crate::command::place::linearizable_buckets;
 use crate::consent::agreed;
-use crate::dump::line::{self, Line};
 use crate::dump::window::DEFAULT_CONCURRENCY;
 use crate::prelude::*;
-
-/// After so many keys have failed, the cause is not theirs.
-const FAILURES_MAX: u64 = 100;
 
 /// Restore a backup into a cluster.
 ///
@@ -33,15 +29,18 @@ const FAILURES_MAX: u64 = 100;
 /// modified since the backup keeps its values unless you give --overwrite.
 ///
 /// Applications can keep writing. Restored values keep their timestamps, so under last-writer-wins a
-/// concurrent write wins; in other buckets it becomes a sibling. If keys exceed the --value-max or
-/// --siblings-max saved with their bucket, those limits are lifted while the bucket is restored.
+/// concurrent write wins; in other buckets it becomes a sibling. The data may exceed the limits and quotas
+/// that were saved with it, so those are lifted during the restore.
+///
+/// An existing bucket keeps its settings. If it is not linearizable or does not keep siblings, unlike the
+/// bucket in the backup, nothing is restored and the exit status is 9.
 ///
 /// A counter is restored as its number, not added to. A set or a map is replaced as a whole, which needs a
 /// majority of the key's replicas, and only if it differs from the backup.
 ///
 /// Each file is verified before it is used. If the backup is corrupt, the intact parts are restored and the
-/// rest is reported. Exits 3 if keys could not be read or written, and 1 if none could be read. After an
-/// interruption, run the same command again.
+/// rest is reported. Exits 3 if keys could not be read or written, and 1 if none could be read. A failure in
+/// one bucket does not stop the others. After an interruption, run the same command again.
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is an option")]
 pub(crate) struct Restore {
@@ -56,6 +55,9 @@ pub(crate) struct Restore {
     /// Also overwrite values written since the backup. Asks for confirmation.
     #[arg(long)]
     overwrite: bool,
+    /// Restore even into buckets with weaker conflict handling than in the backup.
+    #[arg(long)]
+    force: bool,
     /// Do not ask for confirmation.
     #[arg(short, long)]
     yes: bool,
@@ -74,16 +76,16 @@ struct RestoreHead {
 
 /// What became of the keys of a bucket.
 #[derive(Debug, Default, Serialize)]
-struct RestoreRow {
-    bucket: String,
-    restored: u64,
-    unchanged: u64,
-    deleted_since: u64,
-    changed_since: u64,
-    expired: u64,
-    failed: u64,
+pub(super) struct RestoreRow {
+    pub(super) bucket: String,
+    pub(super) restored: u64,
+    pub(super) unchanged: u64,
+    pub(super) deleted_since: u64,
+    pub(super) changed_since: u64,
+    pub(super) expired: u64,
+    pub(super) failed: u64,
     /// Keys in damaged files.
-    unreadable: u64,
+    pub(super) unreadable: u64,
 }
 
 impl Item for RestoreRow {
@@ -101,7 +103,7 @@ impl Item for RestoreRow {
 }
 
 impl RestoreRow {
-    fn count(&mut self, result: &LineResult) {
+    pub(super) fn count(&mut self, result: &LineResult) {
         *match result.result {
             Fate::Written | Fate::Completed | Fate::Replaced | Fate::Added => &mut self.restored,
             Fate::Unchanged => &mut self.unchanged,
@@ -127,6 +129,19 @@ impl Verb for Restore {
         let members = Members::find(app).await?;
         let client = app.client_to_change(self.dry_run).await?;
         let map = client.map();
+        let has_bucket = |saved: &SavedBucket| map.buckets.keys().any(|id| id.to_string() == saved.id);
+        let is_origin =
+            members.view.lineage == manifest.scope.lineage || manifest.buckets.iter().any(has_bucket);
+        let value_limit = ValueLimit::new(&members, &client, manifest.settings.value_bytes_max);
+        let (options, mut jobs) = (members.bucket_options().await?, Vec::new());
+        for saved in &manifest.buckets {
+            let name = self.into.as_ref().unwrap_or(&saved.settings.name);
+            let mut destination = Destination::new(&members, &client, name, saved, value_limit.normal);
+            destination.observe(&options);
+            let how = self.options(&destination, is_origin);
+            jobs.push(Job::new(destination, how));
+        }
+        self.check_guarantees(&jobs)?;
         if self.overwrite && !self.dry_run {
             agreed(
                 &mut app.output,
@@ -135,48 +150,84 @@ impl Verb for Restore {
             )
             .await?;
         }
-        if manifest.settings != map.settings() {
+        let settings = ClusterSettings { value_bytes_max: value_limit.normal, ..map.settings() };
+        if let Some(flags) = cluster_flags(map.quorum.n(), settings, manifest.settings) {
             app.output.note(&format!(
-                "cluster settings were not changed; the backup has {}",
-                serde_json::json!(manifest.settings)
+                "the cluster's settings differ from the backup's; to apply those, run `dynamo-ctl cluster set {flags}`"
             ));
         }
-        if manifest.settings.value_bytes_max > map.value_bytes_max {
-            app.output.note(&format!(
-                "values over {} will fail unless you run `dynamo-ctl cluster set --value-max {}`",
-                bytes_for_people(map.value_bytes_max),
-                manifest.settings.value_bytes_max
-            ));
+        app.if_interrupted = Some(
+            "the restore is incomplete; run the same command to resume it and to reset lifted limits"
+                .to_owned(),
+        );
+        // Applications create Redis databases as last-writer-wins, so all buckets are created before any data is written.
+        for job in &mut jobs {
+            if job.may_write()
+                && job.how.absent != Absent::Left
+                && job.destination.id().is_none()
+                && let Err(stop) = job.destination.create(app).await
+            {
+                job.abandon(stop, &mut app.output);
+            }
         }
-        let has_bucket = |saved: &SavedBucket| map.buckets.keys().any(|id| id.to_string() == saved.id);
-        let is_origin =
-            members.view.lineage == manifest.scope.lineage || manifest.buckets.iter().any(has_bucket);
-        app.if_interrupted = Some("the restore is incomplete; run the same command to resume".to_owned());
-        let mut run = Run {
-            restore: self,
+        self.check_guarantees(&jobs).map_err(Problem::after_a_change)?;
+        let mut loader = Loader {
             reader: Reader::new(folder, &self.selection),
             client: &client,
+            value_limit,
             throttle: Throttle::new("restore", &self.limits, &app.output),
+            concurrency: self.limits.concurrency.unwrap_or(DEFAULT_CONCURRENCY),
         };
-        run.throttle.level.parts = Some((0, manifest.slices().count() as u64));
-        let linearizable = if self.dry_run { linearizable_buckets(app, &client).await } else { None };
-        let mut items = Vec::new();
-        for saved in &manifest.buckets {
-            let name = self.into.as_ref().unwrap_or(&saved.settings.name);
-            let mut how = self.options(saved, is_origin && *name == saved.settings.name);
-            let mut destination = Destination::new(&members, &client, name, saved);
-            destination.prepare(app, !self.dry_run && how.absent != Absent::Left).await?;
-            how.linearizable.clone_from(&linearizable);
-            let row = run.bucket(app, saved, &mut destination, &how).await;
-            if may_write(&how) {
-                destination.reset_limits(app).await?;
-                destination.restore_options(app).await?;
-            }
-            items.push(row?);
+        loader.throttle.level.parts = Some((0, manifest.slices().count() as u64));
+        for job in &mut jobs {
+            loader.load(app, job).await;
         }
-        let (failed, read) = (run.throttle.level.failed, run.reader.finish());
-        drop(run);
-        let has_written = !self.dry_run && items.iter().any(|row| row.restored > 0);
+        let reset =
+            if jobs.iter().any(Job::may_write) { loader.value_limit.reset(app).await } else { Ok(()) };
+        let read = loader.reader.finish();
+        drop(loader);
+        let has_written = !self.dry_run && jobs.iter().any(|job| job.row.restored > 0);
+        let has_failures = jobs.iter().any(|job| job.row.failed > 0);
+        let abandoned = jobs.iter_mut().find_map(|job| {
+            let problem = job.problem.take()?;
+            Some(Problem { error: format!("bucket {}: {}", job.row.bucket, problem.error), ..problem })
+        });
+        self.report(app, &manifest, jobs.into_iter().map(|job| job.row).collect())?;
+        reset.map_err(still_lifted)?;
+        match abandoned.or(read.err()) {
+            Some(problem) if has_written => {
+                Err(Problem { exit: Exit::Partly, ..problem }.after_a_change().into())
+            }
+            Some(problem) => Err(problem.into()),
+            None => Ok(if has_failures { Exit::Partly } else { Exit::Ok }),
+        }
+    }
+}
+
+impl Restore {
+    /// Refuses to put data into buckets that protect it less than the application expects.
+    fn check_guarantees(&self, jobs: &[Job<'_>]) -> Result<(), Problem> {
+        let weakened =
+            jobs.iter().filter(|job| !job.only_compares()).filter_map(|Job { destination, .. }| {
+                let (current, saved) = destination.guarantees()?;
+                // The operator has changed this very bucket, or named another one, which then refuses keys with siblings.
+                let is_chosen = destination.id()?.to_string() == destination.saved.id
+                    || (saved == Guarantee::Siblings
+                        && *destination.name() != destination.saved.settings.name);
+                (current < saved && !is_chosen).then(|| current.compare(saved, destination.name()))
+            });
+        let (differences, commands): (Vec<_>, Vec<_>) = weakened.unzip();
+        if self.force || differences.is_empty() {
+            return Ok(());
+        }
+        let commands = commands.into_iter().flatten().collect::<Vec<_>>().join(" && ");
+        let error = "the restore would weaken the handling of concurrent writes; no key was restored";
+        Err(Problem::new(Exit::Refused, "refused", error)
+            .because(differences.join("; "))
+            .try_this(format!("run `{commands}` first, or pass --force to accept the current settings")))
+    }
+
+    fn report(&self, app: &mut App, manifest: &Manifest, items: Vec<RestoreRow>) -> std::io::Result<()> {
         if items.iter().any(|row| row.deleted_since + row.changed_since > 0) {
             app.output.note(
                 "changes made since the backup were kept; use --deleted and --overwrite to revert them",
@@ -195,19 +246,22 @@ impl Verb for Restore {
         )];
         app.output.document(&Document {
             kind: "restore",
-            head: RestoreHead { backup: manifest.id, dry_run: self.dry_run },
+            head: RestoreHead { backup: manifest.id.clone(), dry_run: self.dry_run },
             lines,
             items,
-        })?;
-        read.map_err(|problem| if has_written { problem.after_a_change() } else { problem })?;
-        Ok(if failed > 0 { Exit::Partly } else { Exit::Ok })
+        })
     }
-}
 
-impl Restore {
-    fn options(&self, saved: &SavedBucket, is_origin: bool) -> ImportOptions {
+    fn options(&self, destination: &Destination<'_>, is_origin: bool) -> ImportOptions {
+        let saved = &destination.saved.settings;
+        let is_renamed = *destination.name() != saved.name;
+        // A bucket keeps siblings and collections across a change of its policy. Only another bucket refuses them.
+        let refuses_collections = is_renamed
+            && destination
+                .guarantees()
+                .is_some_and(|(current, saved)| current == Guarantee::Siblings && saved != current);
         // A deletion is purged after a while. On the cluster that had the key, its absence is the only trace.
-        let absent = match (self.deleted, is_origin) {
+        let absent = match (self.deleted, is_origin && !is_renamed) {
             (true, _) => Absent::Written,
             (false, true) => Absent::Left,
             (false, false) => Absent::WrittenUnlessDeleted,
@@ -216,118 +270,13 @@ impl Restore {
             policy: if self.overwrite { Policy::Update } else { Policy::IfAbsent },
             absent,
             purpose: Purpose::Restore {
-                keeps_siblings: is_origin || saved.settings.conflict_policy == ConflictPolicy::Lww,
+                keeps_siblings: !is_renamed || saved.conflict_policy == ConflictPolicy::Lww,
             },
             get: GetOptions::default(),
             put: PutOptions::default(),
             dry_run: self.dry_run,
-            linearizable: None,
+            linearizable: refuses_collections.then(BTreeSet::new),
             is_interrupted: Arc::default(),
         }
     }
-}
-
-/// Without --deleted or --overwrite, a restore into the bucket that the backup is of only compares.
-fn may_write(how: &ImportOptions) -> bool {
-    !how.dry_run && (how.absent != Absent::Left || how.policy == Policy::Update)
-}
-
-struct Run<'a> {
-    restore: &'a Restore,
-    reader: Reader<'a>,
-    client: &'a Client,
-    throttle: Throttle,
-}
-
-impl Run<'_> {
-    async fn bucket(
-        &mut self,
-        app: &mut App,
-        saved: &SavedBucket,
-        destination: &mut Destination<'_>,
-        how: &ImportOptions,
-    ) -> Result<RestoreRow, Stop> {
-        let mut row = RestoreRow { bucket: destination.name().to_string(), ..RestoreRow::default() };
-        let concurrency = self.restore.limits.concurrency.unwrap_or(DEFAULT_CONCURRENCY);
-        let mut batches = Batches::new(self.client.clone(), how.clone(), concurrency);
-        let sent = self.send(app, saved, destination, how, &mut batches, &mut row).await;
-        // Writes in flight end before the bucket's limits are reset, even after an error.
-        batches.flush();
-        while let Some(results) = batches.next().await {
-            tally(results?, &mut row, &mut self.throttle, &mut app.output);
-        }
-        sent?;
-        check_failures(&self.throttle)?;
-        row.unreadable = self.reader.end_bucket(&saved.settings.name, &mut app.output);
-        Ok(row)
-    }
-
-    async fn send(
-        &mut self,
-        app: &mut App,
-        saved: &SavedBucket,
-        destination: &mut Destination<'_>,
-        how: &ImportOptions,
-        batches: &mut Batches,
-        row: &mut RestoreRow,
-    ) -> Result<(), Stop> {
-        let is_not_made = destination.current().is_none() && (how.dry_run || how.absent == Absent::Left);
-        for slice in &saved.slices {
-            for record in self.reader.records(slice) {
-                let (key, text) = record?;
-                let Ok(Line::Record(record)) = line::read(&text) else {
-                    let error = format!("cannot parse the record for {key}");
-                    return Err(Problem::new(Exit::Other, "backup-damaged", error).after_a_change().into());
-                };
-                let bytes = text.len() as u64;
-                self.throttle.count(1, bytes, &mut app.output)?.await;
-                if may_write(how) {
-                    destination.admit(app, &record.siblings).await;
-                }
-                let (line, bucket) = (self.throttle.level.records, destination.name().clone());
-                // The replication factor may change during a restore.
-                let map = self.client.map();
-                batches.read_with(map.bucket_named(&bucket).map(|(_, settings)| read_quorum(&map, settings)));
-                match (is_not_made, how.absent) {
-                    (true, Absent::Left) => row.deleted_since += 1,
-                    (true, _) => row.restored += 1,
-                    (false, _) => batches.push(Work { line, bucket, key, siblings: record.siblings, bytes }),
-                }
-                while let Some(results) = if batches.is_full() {
-                    batches.next().await
-                } else {
-                    batches.next().now_or_never().flatten()
-                } {
-                    tally(results?, row, &mut self.throttle, &mut app.output);
-                }
-                check_failures(&self.throttle)?;
-            }
-            self.throttle.level.parts.iter_mut().for_each(|(done, _)| *done += 1);
-        }
-        Ok(())
-    }
-}
-
-fn tally(
-    results: Vec<(LineResult, (Name, Key))>,
-    row: &mut RestoreRow,
-    throttle: &mut Throttle,
-    output: &mut Output,
-) {
-    for (result, _) in results {
-        row.count(&result);
-        if result.result == Fate::Failed {
-            throttle.level.failed += 1;
-            output.note(&LineResult { noun: "key", ..result }.in_words());
-        }
-    }
-}
-
-fn check_failures(throttle: &Throttle) -> Result<(), Problem> {
-    if throttle.level.failed < FAILURES_MAX {
-        return Ok(());
-    }
-    Err(Problem::new(Exit::Partly, "keys-failed", "restore aborted: too many keys failed")
-        .after_a_change()
-        .try_this("restored keys were kept; fix the cause, then run the same command to resume"))
 }

@@ -47,7 +47,7 @@ pub(crate) struct ImportOptions {
     pub(crate) get: GetOptions,
     pub(crate) put: PutOptions,
     pub(crate) dry_run: bool,
-    /// The linearizable buckets, if known. Only a dry run needs them, to tell where a collection would be refused.
+    /// The linearizable buckets. If given, sets and maps are refused in buckets that keep siblings, where they could not be updated.
     pub(crate) linearizable: Option<BTreeSet<BucketId>>,
     /// Whether nothing more is to be begun: a line may have thousands of siblings.
     pub(crate) is_interrupted: Arc<AtomicBool>,

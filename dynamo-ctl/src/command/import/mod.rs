@@ -150,7 +150,7 @@ impl Verb for Import {
                 ..PutOptions::default()
             },
             dry_run: self.dry_run,
-            linearizable: if self.dry_run { linearizable_buckets(app, &client).await } else { None },
+            linearizable: linearizable_buckets(app, &client).await,
             is_interrupted: Arc::default(),
         };
         let mut running = Running {

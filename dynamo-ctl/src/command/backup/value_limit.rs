@@ -1,0 +1,78 @@
+//! Lifts the cluster's value size limit while a restore writes larger values.
+
+use dynamo_client::Client;
+use shared::key::{VALUE_BYTES_MAX, VALUE_BYTES_MAX_DEFAULT};
+use shared::map::ClusterSettings;
+use shared::wire::admin::{Admin, Done};
+
+use crate::members::{strange, until_known};
+use crate::prelude::*;
+
+/// An odd size that no operator chooses, so that a later run recognises an interrupted restore.
+const LIFTED: u64 = VALUE_BYTES_MAX as u64 - 1;
+
+pub(super) struct ValueLimit<'a> {
+    members: &'a Members,
+    client: &'a Client,
+    /// The limit after the restore.
+    pub(super) normal: u64,
+    /// The limit that this run or an interrupted one has set, or tried to.
+    lifted: Option<u64>,
+    /// A limit below both the backup's and the default was chosen for this cluster.
+    may_lift: bool,
+}
+
+impl<'a> ValueLimit<'a> {
+    pub(super) fn new(members: &'a Members, client: &'a Client, saved: u64) -> Self {
+        let map = client.map();
+        let lifted = Some(map.value_bytes_max).filter(|&current| current == LIFTED);
+        let of_buckets = map.buckets.values().filter_map(|bucket| bucket.value_bytes_max);
+        let normal = match lifted {
+            Some(_) => of_buckets.filter(|&own| own != LIFTED).fold(saved, u64::max),
+            None => map.value_bytes_max,
+        };
+        Self {
+            members,
+            client,
+            normal,
+            lifted,
+            may_lift: normal >= saved.min(VALUE_BYTES_MAX_DEFAULT as u64),
+        }
+    }
+
+    /// Makes the cluster accept a value of this size. If that fails, so does its key.
+    pub(super) async fn admit(&mut self, app: &mut App, bytes: u64) {
+        let wanted = bytes.clamp(LIFTED, VALUE_BYTES_MAX as u64);
+        if !self.may_lift || bytes <= self.normal || self.lifted >= Some(wanted) {
+            return;
+        }
+        self.lifted = Some(wanted);
+        app.output.note(&format!(
+            "the backup has values over the cluster's --value-max of {}: lifting it during the restore",
+            bytes_for_people(self.normal)
+        ));
+        if let Err(Stop::Problem(problem)) = self.set(app, wanted).await {
+            app.output.note(&format!("cannot lift the limit: {}", problem.error));
+        }
+    }
+
+    /// Buckets have to be reset first, because their limits cannot exceed the cluster's.
+    pub(super) async fn reset(&self, app: &mut App) -> Result<(), Stop> {
+        if self.lifted.is_some() && self.client.refresh().await?.value_bytes_max >= LIFTED {
+            self.set(app, self.normal).await?;
+            app.output
+                .note(&format!("the cluster's --value-max was reset to {}", bytes_for_people(self.normal)));
+        }
+        Ok(())
+    }
+
+    async fn set(&self, app: &mut App, value_bytes_max: u64) -> Result<(), Stop> {
+        let before = self.client.refresh().await?.settings();
+        let after = ClusterSettings { value_bytes_max, ..before };
+        let done = self.members.change(app, &Admin::SetCluster { before, version: None, after }).await?;
+        let Done::Set { version } = done else { return Err(strange().into()) };
+        until_known(app, self.members, version).await;
+        self.client.refresh().await?;
+        Ok(())
+    }
+}
