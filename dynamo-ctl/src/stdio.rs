@@ -1,5 +1,9 @@
 //! Reads and writes values and contexts in files and pipes.
 
+mod records;
+
+pub use records::WholeRecords;
+
 use std::ffi::{OsStr, OsString};
 use std::fs;
 use std::io::{self, BufRead, Read, Write};

@@ -25,6 +25,10 @@ use crate::stdio::{self, ContextFile};
 /// With --prefix or --from, all keys are selected first, and then confirmed, read and deleted in batches. A
 /// value written after its key was read survives, even under last-writer-wins. Missing keys are counted;
 /// a list exits 4 only if all are missing. Exits 3 if some keys failed; run the command again to retry them.
+///
+/// --from reads the output of `keys`, and the JSON and CSV of `bucket largest` and `slowlog`. CSV needs its
+/// header. Input that could also be a list of literal keys, such as `["user","42"]`, needs --format. If the last
+/// line has no newline, its key is named in a warning, because it may be truncated.
 #[derive(Debug, Args)]
 pub(super) struct Delete {
     /// The key.
@@ -34,7 +38,7 @@ pub(super) struct Delete {
     /// Delete all keys with this prefix, which must not be empty.
     #[arg(long, value_name = "PREFIX", conflicts_with_all = ["from", "format", "context_in", "context_out"])]
     prefix: Option<OsString>,
-    /// Delete the keys listed in this file, in any output format of `keys`; `-` for standard input.
+    /// Delete the keys listed in this file; `-` for standard input.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["context_in", "context_out"])]
     from: Option<PathBuf>,
     /// The format of that list [default: detected].

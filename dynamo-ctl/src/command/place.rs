@@ -55,19 +55,19 @@ impl KeyLines {
     pub(super) fn print(&mut self, output: &mut Output, written: &[u8]) -> std::io::Result<()> {
         let end = if self.null { b'\0' } else { b'\n' };
         let is_utf8 = self.encoding == KeyEncoding::Utf8;
-        if is_utf8 && output.is_terminal {
+        let mut line = if is_utf8 && output.is_terminal {
             let is_fit = is_fit_for_a_terminal(written) && !written.contains(&b'\n');
-            let shown = if is_fit { written.to_vec() } else { preview(written, usize::MAX).into_bytes() };
-            output.bytes(&shown)?;
+            if is_fit { written.to_vec() } else { preview(written, usize::MAX).into_bytes() }
         } else if is_utf8 && written.contains(&end) {
             self.left_out += 1;
             let key = preview(written, KEY_TOLD_MAX);
             output.note(&format!("skipped `{key}`: it contains a {}", self.end_in_words()));
             return Ok(());
         } else {
-            output.bytes(written)?;
-        }
-        output.bytes(&[end])
+            written.to_vec()
+        };
+        line.push(end);
+        output.bytes(&line)
     }
 
     fn end_in_words(&self) -> &'static str {
@@ -86,6 +86,12 @@ impl KeyLines {
             .because(cause)
             .try_this(format!("{hint}--key-encoding hex and -o jsonl can print any key")))
     }
+}
+
+/// The warning for a list of keys without a final newline.
+pub(super) fn unterminated(last: &Key, encoding: KeyEncoding) -> String {
+    let last = preview(&encoding.encode(last.as_bytes()), usize::MAX);
+    format!("the list has no final line terminator, so its last key `{last}` may be truncated")
 }
 
 fn were(number: u64, what: &str) -> String {

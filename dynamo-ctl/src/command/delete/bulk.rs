@@ -5,6 +5,7 @@ use futures_util::{StreamExt, stream};
 use shared::token::Token;
 
 use super::{Delete, selection};
+use crate::command::audit::record_deletion;
 use crate::command::backup::throttle::Throttle;
 use crate::command::place::known;
 use crate::consent::agreed_at_terminal;
@@ -55,7 +56,9 @@ impl Delete {
         let (id, bucket) = known(&map, name)?;
         map.quorum.with(None, self.write.w).map_err(|error| Problem::usage(error.to_string()))?;
         let mut keys = match (&self.from, &self.prefix) {
-            (Some(path), _) => selection::listed(&client, &self.place, path, self.format).await?,
+            (Some(path), _) => {
+                selection::listed(&mut app.output, &client, &self.place, path, self.format).await?
+            }
             (None, prefix) => {
                 selection::with_prefix(app, &client, &self.place, &prefix.clone().unwrap_or_default()).await?
             }
@@ -105,6 +108,8 @@ impl Delete {
         if !self.dry_run {
             let question = format!("delete {selected} from bucket {} of {}?", self.place.bucket, map.name);
             agreed_at_terminal(&mut app.output, self.yes, &question).await?;
+            let prefix = self.prefix.as_ref().and_then(|prefix| self.place.key_encoding.decode(prefix).ok());
+            record_deletion(app, &self.place.bucket, prefix.as_deref(), keys.len() as u64).await;
             app.if_interrupted = Some(RESUME.to_owned());
         }
         Ok(())

@@ -3,7 +3,7 @@
 use dynamo_client::{Client, GetOptions, ScanOptions};
 
 use super::list::{ListFormat, Parser};
-use crate::command::place::Place;
+use crate::command::place::{Place, unterminated};
 use crate::prelude::*;
 use crate::stdio;
 use crate::text::preview;
@@ -37,6 +37,7 @@ pub(super) async fn with_prefix(
 }
 
 pub(super) async fn listed(
+    output: &mut Output,
     client: &Client,
     place: &Place,
     path: &Path,
@@ -49,8 +50,11 @@ pub(super) async fn listed(
     };
     let input = stdio::bytes(path, LIST_BYTES_MAX).await?;
     let parser = Parser { bucket: &place.bucket, encoding: place.key_encoding };
-    let chosen = format.unwrap_or_else(|| ListFormat::guess(&input));
-    let mut keys = parser.parse(&input, chosen).map_err(invalid)?;
+    let (list, chosen) = parser.parse(&input, format).map_err(invalid)?;
+    if let Some(last) = &list.unterminated {
+        output.note(&unterminated(last, place.key_encoding));
+    }
+    let mut keys = list.keys;
     keys.sort_unstable();
     keys.dedup();
     if format.is_some() || chosen == ListFormat::Lines {
@@ -61,10 +65,8 @@ pub(super) async fn listed(
     let probes: Vec<_> = literal.take(PROBES_MAX).map(|line| (place.bucket.clone(), line)).collect();
     for ((_, line), got) in probes.iter().zip(client.get_any_batch(&probes, &GetOptions::default()).await) {
         if got?.siblings.iter().any(|sibling| sibling.value.is_some()) {
-            let (format, line) = (format!("{chosen:?}").to_lowercase(), preview(line.as_bytes(), 80));
-            return Err(invalid(format!(
-                "it looks like --format {format}, but its line `{line}` is itself a key"
-            )));
+            let (format, line) = (chosen.flag(), preview(line.as_bytes(), 80));
+            return Err(invalid(format!("it looks like {format}, but its line `{line}` is itself a key")));
         }
     }
     Ok(keys)

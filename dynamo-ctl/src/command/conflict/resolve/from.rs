@@ -9,7 +9,7 @@ use clap::ValueEnum;
 use serde::Deserialize;
 use shared::text::NotText;
 
-use crate::command::place::Place;
+use crate::command::place::{Place, unterminated};
 use crate::prelude::*;
 use crate::stdio;
 
@@ -43,24 +43,30 @@ struct KeyLine {
 /// The keys in a file, or in standard input for `-`, each once: `conflict watch` tells of a key whenever something happens to
 /// it. Nothing is taken of a list that has a wrong line.
 pub(super) async fn read(
+    output: &mut Output,
     path: &Path,
     place: &Place,
     format: ListFormat,
     null: bool,
 ) -> Result<Vec<Target>, Problem> {
     let list = stdio::bytes(path, LIST_BYTES_MAX).await?;
-    if null {
-        return parse(&list, place, format, b'\0');
-    }
-    match shared::text::decode(&list) {
-        Ok(text) => parse(text.as_bytes(), place, format, b'\n'),
-        // Keys need not be text; whoever has such ones has no editor that would have changed the list.
-        Err(NotText::Other { .. } | NotText::Binary { .. }) => parse(&list, place, format, b'\n'),
-        Err(error) => {
-            Err(Problem::usage(format!("{} is not a valid key list", path.display()))
-                .because(error.to_string()))
+    let list = match (!null).then(|| shared::text::decode(&list)) {
+        Some(Ok(text)) => text.into_bytes(),
+        // Keys need not be text, and no editor has changed a list of such keys.
+        None | Some(Err(NotText::Other { .. } | NotText::Binary { .. })) => list,
+        Some(Err(error)) => {
+            return Err(Problem::usage(format!("{} is not a valid key list", path.display()))
+                .because(error.to_string()));
         }
+    };
+    let separator = if null { b'\0' } else { b'\n' };
+    let rest = list.rsplit(|&byte| byte == separator).next().unwrap_or_default();
+    if format == ListFormat::Name
+        && let Ok(last) = place.key_encoding.key(OsStr::from_bytes(rest))
+    {
+        output.note(&unterminated(&last, place.key_encoding));
     }
+    parse(&list, place, format, separator)
 }
 
 /// Whether the name of this key is a line of the other format.

@@ -171,7 +171,7 @@ impl ConflictResolve {
         if self.null && self.from_format == ListFormat::Jsonl {
             return Err(Problem::usage("-0 cannot be used with --from-format jsonl").into());
         }
-        let targets = from::read(path, &self.place, self.from_format, self.null).await?;
+        let targets = from::read(&mut app.output, path, &self.place, self.from_format, self.null).await?;
         if self.from_format == ListFormat::Name && targets.first().is_some_and(from::looks_like_json) {
             app.output.note(
                 "the input looks like JSON lines but is being read as key names; use --from-format jsonl",

@@ -1,0 +1,118 @@
+//! Extracts keys from JSON without building a tree, which would take many times the size of the input.
+
+use std::fmt;
+
+use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
+
+use super::{List, Parser, check_length, json_key};
+use crate::dump::sibling::Spelled;
+use crate::prelude::*;
+
+/// The kinds of lines that have no key: summaries, and scans in the slow log.
+const SUMMARIES: [&str; 2] = ["largest-keys", "slowlog"];
+const SLOW_REQUEST: &str = "slow-request";
+
+const EXPECTED: &str = r#"a `key` that is a string, {"utf8": ...} or {"base64": ...}"#;
+
+pub(super) fn parse(parser: &Parser<'_>, input: &[u8]) -> Result<List, String> {
+    let mut collector = Collector { parser, keys: Vec::new(), has_plain_strings: false };
+    let mut json = serde_json::Deserializer::from_slice(input);
+    // `end` would find the last value too, but each of its errors rescans the input for a line number.
+    for _ in serde_json::Deserializer::from_slice(input).into_iter::<IgnoredAny>() {
+        (&mut collector).deserialize(&mut json).map_err(|error| format!("invalid JSON: {error}"))??;
+    }
+    json.end().map_err(|error| format!("invalid JSON: {error}"))?;
+    // Applications use arrays and objects as keys, but do not spell strings as this tool does.
+    let first_line = input.trim_ascii_start().split(|&byte| byte == b'\n').next().unwrap_or_default();
+    let is_ambiguous = collector.has_plain_strings
+        && parser.key(first_line).is_ok()
+        && serde_json::from_slice::<IgnoredAny>(first_line).is_ok();
+    Ok(List { keys: collector.keys, unterminated: None, is_ambiguous })
+}
+
+struct Collector<'a> {
+    parser: &'a Parser<'a>,
+    keys: Vec<Key>,
+    has_plain_strings: bool,
+}
+
+/// Whether a value was a key or a list of keys. This is no parse error, since `items` beside a `key` are ignored.
+type Collected = Result<(), String>;
+
+impl Collector<'_> {
+    fn push(&mut self, key: &Spelled, key_bytes: Option<usize>) -> Collected {
+        let key = match key {
+            Spelled::Plain(text) => {
+                self.has_plain_strings = true;
+                self.parser.key(text.as_bytes())?
+            }
+            Spelled::Bytes(bytes) => json_key(bytes)?,
+        };
+        check_length(&key, key_bytes)?;
+        self.keys.push(key);
+        Ok(())
+    }
+}
+
+impl<'de> DeserializeSeed<'de> for &mut Collector<'_> {
+    type Value = Collected;
+
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Collected, D::Error> {
+        deserializer.deserialize_any(self)
+    }
+}
+
+impl<'de> Visitor<'de> for &mut Collector<'_> {
+    type Value = Collected;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(EXPECTED)
+    }
+
+    fn visit_str<E>(self, text: &str) -> Result<Collected, E> {
+        let number = self.keys.len() + 1;
+        Ok(self
+            .push(&Spelled::Plain(text.to_owned()), None)
+            .map_err(|error| format!("key {number}: {error}")))
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Collected, A::Error> {
+        let mut all = Ok(());
+        while let Some(item) = items.next_element_seed(&mut *self)? {
+            all = all.and(item);
+        }
+        Ok(all)
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut object: A) -> Result<Collected, A::Error> {
+        let before = self.keys.len();
+        let (mut key, mut bare, mut items, mut bucket, mut key_bytes) = (None, None, None, None, None);
+        let (mut kind, mut fields) = (serde_json::Value::Null, 0_u64);
+        while let Some(field) = object.next_key::<String>()? {
+            fields += 1;
+            match field.as_str() {
+                "key" => key = Some(object.next_value::<Option<Spelled>>()?),
+                "utf8" => bare = Some(JsonBytes::Utf8(object.next_value()?)),
+                "base64" => bare = Some(JsonBytes::Base64(object.next_value()?)),
+                "items" => items = Some(object.next_value_seed(&mut *self)?),
+                "bucket" => bucket = Some(object.next_value::<Option<String>>()?.unwrap_or_default()),
+                "key_bytes" => key_bytes = object.next_value()?,
+                "kind" => kind = object.next_value()?,
+                _ => _ = object.next_value::<IgnoredAny>()?,
+            }
+        }
+        let is_scan = key == Some(None) && (key_bytes.is_some() || kind == SLOW_REQUEST);
+        let bucket = bucket.as_deref().map(str::as_bytes);
+        let collected = match (key.flatten().or(bare.filter(|_| fields == 1).map(Spelled::Bytes)), items) {
+            (Some(key), _) => {
+                self.keys.truncate(before);
+                self.parser.check_bucket(bucket).and_then(|()| self.push(&key, key_bytes))
+            }
+            (None, Some(Err(error))) => return Ok(Err(error)),
+            (None, Some(Ok(()))) => self.parser.check_bucket(bucket.filter(|name| !name.is_empty())),
+            (None, None) if is_scan || SUMMARIES.iter().any(|&summary| kind == summary) => Ok(()),
+            (None, None) => Err(format!("expected {EXPECTED}")),
+        };
+        Ok(collected.map_err(|error| format!("key {}: {error}", before + 1)))
+    }
+}
