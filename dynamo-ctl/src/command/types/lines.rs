@@ -58,11 +58,18 @@ impl Lines {
         }
         let text = has_mark(input).then(|| shared::text::decode(input)).transpose();
         let text = text.map_err(|error| error.to_string())?;
-        let lines = text.as_ref().map_or(input, String::as_bytes).split(|byte| *byte == b'\n');
+        let text = text.as_ref().map_or(input, String::as_bytes);
+        let end = if text.contains(&b'\n') { b'\n' } else { b'\r' };
+        let lines = text.split(|byte| *byte == end);
         let lines = (1..).zip(lines.map(|line| line.strip_suffix(b"\r").unwrap_or(line)));
         let item = |(number, line): (u64, &[u8])| {
             if line.contains(&0) {
                 return Err(format!("line {number} contains NUL: pass -0 if that separates the items"));
+            }
+            if let Some(flaw) = likely_mistake(line) {
+                return Err(format!(
+                    "line {number} {flaw}: remove it, or pass -0 and separate the items with NUL"
+                ));
             }
             item(line).map_err(|why| format!("line {number}: {why}"))
         };
@@ -89,7 +96,7 @@ impl Lines {
             ("a NUL would be read as a separator", "--encoding hex and -o jsonl can print any bytes")
         } else {
             (
-                "a line cannot represent an empty member, a line break, a NUL, or a tab in a field's name",
+                "a line cannot represent a blank member, a line break, a NUL, or a tab in a field's name",
                 "use -0 to separate them with NUL, or -o jsonl, which can print any bytes",
             )
         };
@@ -105,19 +112,27 @@ impl Lines {
         };
         let parts: Vec<Vec<u8>> = std::iter::once(name).chain(value).map(encode).collect();
         let (between, end) = if self.null { (0, 0) } else { (b'\t', b'\n') };
-        let record = parts.join(&between);
+        let mut record = parts.join(&between);
         let is_ambiguous = parts.iter().any(|part| part.contains(&0))
             || !self.null
-                && (record.is_empty()
+                && (likely_mistake(&record).is_some()
                     || record.contains(&b'\n')
-                    || record.ends_with(b"\r")
                     || has_mark(&record)
                     || matches!(parts.as_slice(), [field, _] if field.contains(&b'\t')));
         if is_ambiguous && !output.is_terminal {
             return Ok(false);
         }
-        output.bytes(&record)?;
-        output.bytes(&[end]).map(|()| true)
+        record.push(end);
+        output.bytes(&record).map(|()| true)
+    }
+}
+
+/// What makes a line more likely an artefact of editing than data.
+fn likely_mistake(line: &[u8]) -> Option<&'static str> {
+    if str::from_utf8(line).is_ok_and(|text| text.trim().is_empty()) {
+        Some("has only whitespace")
+    } else {
+        line.contains(&b'\r').then_some("contains a carriage return")
     }
 }
 
