@@ -1,5 +1,6 @@
 //! `conflict list`: the keys that have siblings.
 
+use futures_util::{StreamExt, stream};
 use shared::id::BucketId;
 use shared::wire::conflict::ConflictsAsked;
 
@@ -9,18 +10,24 @@ use crate::form::conflict::ConflictForm;
 use crate::output::Format;
 use crate::prelude::*;
 
+/// How many other buckets are checked for conflicts at a time.
+const PROBES_AT_ONCE: usize = 32;
+
 /// List keys that have siblings.
 ///
 /// Reads every node's conflict index, so the cost depends on the number of conflicts, not of keys. REPLICAS
 /// shows how many replicas report a conflict; one is enough to list it.
 ///
+/// Without --bucket, the table covers all buckets, like `conflict stats`. Other formats may feed commands that
+/// change keys, so they cover only `default` unless --all-buckets is given, and warn of conflicts elsewhere.
+///
 /// Keys are listed in token order unless --sort-by is given; --limit applies after sorting. If no replica of
 /// a partition responds, lists the rest and exits 3.
 #[derive(Debug, Args)]
 pub(super) struct ConflictList {
-    /// The bucket.
-    #[arg(short, long, value_name = "NAME", default_value = "default", env = "DYNAMO_BUCKET")]
-    bucket: Name,
+    /// Only this bucket [default: all in a table, otherwise `default`].
+    #[arg(short, long, value_name = "NAME", env = "DYNAMO_BUCKET")]
+    bucket: Option<Name>,
     /// List all buckets; --bucket then only names the bucket of --after.
     #[arg(short = 'A', long)]
     all_buckets: bool,
@@ -66,10 +73,13 @@ impl Verb for ConflictList {
                 .into());
         }
         let surveyor = Surveyor::new(app).await?;
-        let bucket = if self.all_buckets { None } else { Some(surveyor.bucket(&self.bucket)?) };
+        let bucket = self.scope(&app.output).map(|name| surveyor.bucket(&name)).transpose()?;
         let now_ms = now_ms();
         let after = self.after(&surveyor)?;
         let asked = ConflictsAsked { after, ..self.conditions.asked(bucket, now_ms)? };
+        if self.bucket.is_none() && bucket.is_some() && self.after.is_none() {
+            note_other_buckets(&surveyor, &asked, &mut app.output).await;
+        }
         let mut survey = surveyor.survey(&asked);
         let mut keys = KeyLines::new(self.conditions.key_encoding, self.null);
         match app.output.format() {
@@ -85,13 +95,38 @@ impl Verb for ConflictList {
     }
 }
 
+/// Warns if a bucket other than the listed one has matching conflicts.
+async fn note_other_buckets(surveyor: &Surveyor, listed: &ConflictsAsked, output: &mut Output) {
+    let others = surveyor.map.buckets.iter().filter(|(id, _)| Some(**id) != listed.bucket);
+    let probes = others.map(|(id, bucket)| async move {
+        let asked = ConflictsAsked { bucket: Some(*id), ..listed.clone() };
+        surveyor.survey(&asked).next().await.map(|_| &bucket.name)
+    });
+    let mut found = stream::iter(probes).buffer_unordered(PROBES_AT_ONCE).filter_map(std::future::ready);
+    if let Some(name) = found.next().await {
+        output.note(&format!(
+            "listing only bucket default, but bucket {name} has conflicts; use --bucket or --all-buckets"
+        ));
+    }
+}
+
 impl ConflictList {
+    fn named_bucket(&self) -> Name {
+        self.bucket.clone().unwrap_or_else(|| "default".parse().expect("a valid name"))
+    }
+
+    /// The bucket to list; `None` for all.
+    fn scope(&self, output: &Output) -> Option<Name> {
+        let is_overview = self.bucket.is_none() && self.after.is_none() && output.format().is_table();
+        (!self.all_buckets && !is_overview).then(|| self.named_bucket())
+    }
+
     /// Where an earlier list ended.
     fn after(&self, surveyor: &Surveyor) -> Result<Option<(BucketId, Key)>, Problem> {
         let Some(key) = &self.after else { return Ok(None) };
         let key = self.conditions.key_encoding.key(key);
         let key = key.map_err(|wrong| Problem::usage("invalid key").because(wrong))?;
-        Ok(Some((surveyor.bucket(&self.bucket)?, key)))
+        Ok(Some((surveyor.bucket(&self.named_bucket())?, key)))
     }
 
     /// Prints them as they come.
@@ -140,7 +175,7 @@ impl ConflictList {
         items.truncate(limit);
         let coverage = survey.end();
         let head = ConflictsHead {
-            bucket: (!self.all_buckets).then(|| self.bucket.clone()),
+            bucket: self.scope(output),
             has_more,
             partitions_missing: coverage.missing,
             nodes_missing: coverage.silent_names(),
@@ -151,7 +186,8 @@ impl ConflictList {
             items.iter().try_for_each(|item| keys.print(output, &item.written))?;
             output.flush()?;
         } else {
-            let lines = vec![in_words(items.len(), has_more)];
+            let scope = head.bucket.as_ref().map(|name| format!(" in bucket {name}")).unwrap_or_default();
+            let lines = vec![in_words(items.len(), has_more) + &scope];
             output.document(&Document { kind: "conflicts", lines, head, items })?;
         }
         if has_more {
@@ -166,7 +202,11 @@ impl ConflictList {
     fn say_more(&self, output: &mut Output, last: Option<&ConflictForm>) {
         let limit = self.limit.unwrap_or_default();
         let go_on = last.map_or_else(String::new, |last| {
-            let bucket = if self.all_buckets { format!("--bucket {} ", last.bucket) } else { String::new() };
+            let bucket = match self.scope(output) {
+                Some(_) => String::new(),
+                None if self.all_buckets => format!("--bucket {} ", last.bucket),
+                None => format!("--all-buckets --bucket {} ", last.bucket),
+            };
             format!("; continue with {bucket}{}", going_on(&last.written))
         });
         output.note(&format!(

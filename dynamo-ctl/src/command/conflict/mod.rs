@@ -16,6 +16,8 @@ mod survey;
 mod view;
 mod watch;
 
+pub(super) use survey::any_in;
+
 use crate::verb::{Entry, group, verb};
 
 pub(super) const GROUP: Entry = group(

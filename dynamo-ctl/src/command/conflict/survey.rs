@@ -136,6 +136,20 @@ impl Surveyor {
     }
 }
 
+/// Whether any node reports a key with siblings in this bucket.
+pub(crate) async fn any_in(app: &mut App, bucket: BucketId) -> Result<bool, Stop> {
+    let asked = ConflictsAsked {
+        bucket: Some(bucket),
+        prefix: Vec::new(),
+        siblings_min: SIBLINGS_MIN,
+        since_ms: None,
+        until_ms: None,
+        after: None,
+        limit: CONFLICTS_PAGE_MAX,
+    };
+    Ok(Surveyor::new(app).await?.survey(&asked).next().await.is_some())
+}
+
 fn members(map: &ClusterMap) -> (Vec<NodeId>, Vec<SocketAddr>) {
     map.members.iter().map(|(node, member)| (*node, member.address)).unzip()
 }
