@@ -4,8 +4,13 @@ import atexit
 import socket
 import subprocess
 import tempfile
+from collections.abc import Sequence
+from typing import Any
 
 from common import eventually
+
+Command = Sequence[Any]
+Reply = tuple[str, Any]
 
 SOCKET = tempfile.mkdtemp(dir=".") + "/socket"
 server = subprocess.Popen(["redis-server", "--port", "0", "--unixsocket", SOCKET, "--save", ""], stdout=subprocess.DEVNULL)
@@ -13,7 +18,7 @@ atexit.register(server.kill)
 eventually(lambda: subprocess.run(["redis-cli", "-s", SOCKET, "ping"], check=False, capture_output=True).returncode == 0)
 
 
-def encode(command):
+def encode(command: Command) -> bytes:
     words = [word if isinstance(word, bytes) else str(word).encode() for word in command]
     return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
 
@@ -21,29 +26,32 @@ def encode(command):
 class Link:
     """A connection to a port, or to the real Redis. A reply is its type byte and its content."""
 
-    def __init__(self, port, protocol, database=0):
+    def __init__(self, port: int | None, protocol: int, database: int = 0) -> None:
         self.socket = socket.socket(socket.AF_INET if port else socket.AF_UNIX)
         self.socket.settimeout(50)
         self.socket.connect(("127.0.0.1", port) if port else SOCKET)
         self.input = self.socket.makefile("rb")
         self.ask(["HELLO", protocol], ["SELECT", database])
 
-    def ask(self, *commands):
-        """Sends a pipeline, and returns its replies."""
+    def send(self, *commands: Command) -> None:
         self.socket.sendall(b"".join(map(encode, commands)))
+
+    def ask(self, *commands: Command) -> list[Reply]:
+        """Sends a pipeline, and returns its replies."""
+        self.send(*commands)
         return [self.read() for _ in commands]
 
-    def read(self):
+    def read(self) -> Reply:
         line = self.input.readline().decode()
         kind, text = line[0], line[1:-2]
-        if kind not in "$*~%" or text == "-1":
+        if kind not in "$=*~%" or text == "-1":
             return kind, text
-        if kind == "$":
+        if kind in "$=":
             return kind, self.input.read(int(text) + 2)[:-2]
         return kind, [self.read() for _ in range(int(text) * (2 if kind == "%" else 1))]
 
 
-def ordered(command, reply):
+def ordered(command: Command, reply: Reply) -> Reply:
     """Sorts what Redis returns in no particular order."""
     name, (kind, items) = command[0].upper(), reply
     if not isinstance(items, list):

@@ -1,0 +1,13 @@
+//! Who may delete many keys at once, and the traces that it leaves.
+
+use dynamo_testkit::Lab;
+
+use crate::applications::script;
+
+#[test]
+fn mass_deletions_are_audited_and_a_token_can_lack_flushdb() {
+    let lab = Lab::new();
+    if lab.has("python3 -c 'import redis'") {
+        script(&lab, &lab.dev(&["--nodes", "1", "--partitions", "16"]), "mass_deletion");
+    }
+}
