@@ -345,7 +345,10 @@ fn has_staged(world: &World) -> bool {
 }
 
 fn think_of(world: &mut World) -> VecDeque<Deed> {
-    if world.setup.mixes_releases && world.rng.chance(800) && world.is_ready_to_finish_upgrade() {
+    if world.in_force().protocol < Protocol::NEWEST
+        && world.rng.chance(800)
+        && world.is_ready_to_finish_upgrade()
+    {
         return [Deed::Chore(Chore::FinishUpgrade)].into();
     }
     if let Some(deeds) = replication::think_of(world) {

@@ -1,7 +1,7 @@
 //! Clients that run the gateway's commands on last-writer-wins keys, through any node and with skewed clocks.
 //!
-//! The decisions are those of [`dynamo_core::gateway`]. A silent node is retried elsewhere, as the Rust client does, which leaves late
-//! duplicates behind.
+//! Where writes are ordered, DEL and EXPIRE are updates. Elsewhere [`dynamo_core::gateway`] makes a read and a put of them.
+//! A silent node is retried elsewhere, as the Rust client does, which leaves late duplicates behind.
 
 use std::collections::BTreeMap;
 
@@ -15,6 +15,7 @@ use shared::key::{Key, Value};
 use shared::map::ConflictPolicy;
 use shared::wire::client::{Get, Got, Put};
 use shared::wire::rpc::{Answer, Request, Stamping, Verb};
+use shared::wire::update::{self, Convergent, Output, Update, Updated};
 
 use crate::check::sequential::{Change, Observation, Stored, contradiction};
 use crate::check::{Check, Violation};
@@ -40,7 +41,7 @@ struct Operation {
     key: u64,
     began_us: u64,
     machine: usize,
-    /// Decided after the read. `None`: a GET, or the write is under way.
+    /// Decided after the read. `None`: a GET, or the put is under way.
     command: Option<Command>,
 }
 
@@ -58,6 +59,45 @@ struct KeyHistory {
     /// By operation.
     changes: BTreeMap<u64, Change>,
     reads: Vec<Observation>,
+    /// When each update of the TTL with an unknown outcome began, and that TTL. It may apply to any value.
+    unknown_ttls: Vec<(u64, Option<u64>)>,
+}
+
+impl KeyHistory {
+    fn possible_changes(&self) -> Vec<Change> {
+        let values = self
+            .changes
+            .values()
+            .filter(|change| !change.changes_ttl_only)
+            .filter_map(|change| change.result);
+        let unknown = values.flat_map(|stored| {
+            self.unknown_ttls.iter().map(move |&(began_us, ttl)| Change {
+                began_us,
+                acknowledged_us: None,
+                result: Some(Stored { ttl, ..stored }),
+                changes_ttl_only: true,
+            })
+        });
+        self.changes.values().copied().chain(unknown).collect()
+    }
+
+    fn note_update(&mut self, operation: &Operation, result: &Result<Answer, Failure>, ended_us: u64) {
+        let &Operation { number, began_us, command: Some(ref command), .. } = operation else { return };
+        let change = match (result, command) {
+            (Ok(Answer::Updated(updated)), _) => {
+                let found = stored_before(updated);
+                self.reads.push(Observation { began_us, ended_us, found });
+                expected(command, operation, found)
+                    .map(|change| Change { acknowledged_us: Some(ended_us), ..change })
+            }
+            (Err(failure), _) if failure.outcome() == Outcome::Unchanged => None,
+            (_, Command::Expire(expiry, _)) => {
+                return self.unknown_ttls.push((began_us, (*expiry != Expiry::Never).then_some(number)));
+            }
+            _ => expected(command, operation, None),
+        };
+        self.changes.extend(change.map(|change| (number, change)));
+    }
 }
 
 /// The clients, and what they were told.
@@ -113,7 +153,7 @@ impl Commands {
     /// Judges the reads that ended before a disk lost data. After that, the owner that two quorums share may have forgotten a write.
     pub(crate) fn check(&self, world: &mut World, data_lost_us: u64) -> Option<Violation> {
         self.keys.iter().find_map(|(key, history)| {
-            let changes: Vec<Change> = history.changes.values().copied().collect();
+            let changes = history.possible_changes();
             history.reads.iter().filter(|read| read.ended_us < data_lost_us).find_map(|read| {
                 world.sometimes.count("command checked against the sequential model");
                 let what = format!("{}: {}", key_of(*key), contradiction(&changes, read)?);
@@ -138,11 +178,29 @@ impl Commands {
         let key = world.now_us / KEY_PERIOD_US % 2;
         let operation =
             Operation { number, key, began_us: world.now_us, machine: any_member(world), command };
-        if operation.command.as_ref().is_none_or(Command::reads_first) {
+        let write = operation.command.as_ref().and_then(as_update);
+        if let Some(write) = write.filter(|_| is_ordered(world, operation.machine)) {
+            self.update(world, operation, write);
+        } else if operation.command.as_ref().is_none_or(Command::reads_first) {
             self.read(world, operation);
         } else {
             self.write(world, operation, None);
         }
+    }
+
+    fn update(&mut self, world: &mut World, operation: Operation, write: update::Operation) {
+        let (mut quorums, majority) = (Convergent::default(), world.scale().n() / 2 + 1);
+        [quorums.r, quorums.w] = [Access::Read, Access::Write].map(|access| world.at_least(access, majority));
+        quorums.strict = Some(true);
+        let mut update = Update::new(
+            LWW,
+            key_of(operation.key),
+            vec![update::Operation::Get, update::Operation::GetExpiry, write],
+        );
+        (update.convergent, update.allows_resets) = (Some(quorums), true);
+        let (id, now_ms) = (RequestId(world.rng.draw_u128()), cluster_time(world, operation.machine));
+        let retries = Retries::new(Request::new(id, now_ms, 0, Verb::Update(update)));
+        self.attempt(world, Running { operation, retries, call: None });
     }
 
     fn read(&mut self, world: &mut World, operation: Operation) {
@@ -197,10 +255,12 @@ impl Commands {
         world.trace.line(world.now_us, None, || format!("command {number}: {result:?}"));
         world.sometimes.add("write outranked", matches!(result, Ok(Answer::Outranked(_))).into());
         let history = self.keys.entry(key).or_default();
+        let is_update = matches!(running.retries.request(0).verb, Verb::Update(_));
         match running.retries.next(result, running.operation.left_ms(world)) {
             Next::Again(pause_ms) => {
                 return self.wait(world, pause_ms * 1_000, Some(Running { call: None, ..running }));
             }
+            Next::Done(result) if is_update => history.note_update(&running.operation, &result, world.now_us),
             Next::Done(Ok(Answer::Got(got))) => {
                 history.reads.push(Observation { began_us, ended_us: world.now_us, found: stored(&got) });
                 return self.write(world, running.operation, Some(&got));
@@ -255,11 +315,35 @@ fn expected(command: &Command, operation: &Operation, before: Option<Stored>) ->
 
 fn stored(got: &Got) -> Option<Stored> {
     let entry = Entry::of(got).expect("last-writer-wins leaves one sibling")?;
-    let value = String::from_utf8_lossy(entry.value.as_bytes()).parse().expect("every value is a number");
-    Some(Stored {
-        value,
-        ttl: entry.expires_ms.map(|at_ms| (at_ms + TTL_UNIT_MS / 2 - EPOCH_MS) / TTL_UNIT_MS),
-    })
+    Some(parse(&entry.value, entry.expires_ms))
+}
+
+fn stored_before(updated: &Updated) -> Option<Stored> {
+    match updated.results.as_slice() {
+        [Ok(Output::Value(value)), Ok(Output::Expires(at_ms)), _] => Some(parse(value, *at_ms)),
+        _ => None,
+    }
+}
+
+fn parse(value: &Value, expires_ms: Option<u64>) -> Stored {
+    Stored {
+        value: String::from_utf8_lossy(value.as_bytes()).parse().expect("every value is a number"),
+        ttl: expires_ms.map(|at_ms| (at_ms + TTL_UNIT_MS / 2 - EPOCH_MS) / TTL_UNIT_MS),
+    }
+}
+
+/// [`Command::TAKE`] has no such form. It stands for a client that deletes what it has read.
+fn as_update(command: &Command) -> Option<update::Operation> {
+    match *command {
+        Command::Delete => Some(update::Operation::Delete),
+        Command::Set { .. } | Command::Expire(Expiry::At(0), _) => None,
+        Command::Expire(expiry, condition) => Some(update::Operation::Expire(expiry, condition)),
+    }
+}
+
+fn is_ordered(world: &World, position: usize) -> bool {
+    let declared = world.machine(position).node.as_ref().and_then(|node| node.declared());
+    declared.is_some_and(|declared| declared.state.is_ordered(LWW))
 }
 
 fn key_of(number: u64) -> Key {

@@ -74,6 +74,8 @@ pub enum Alarm {
     Typed(u64),
     /// Such clients start on the key whose turn it is.
     TypedBurst,
+    /// The same as `Conditional` for a client in a race.
+    Race(u64),
     /// A partition is being purged or moved, which is a good moment for a burst.
     Aim(PartitionId),
     /// A rolling upgrade takes its next step.

@@ -247,9 +247,7 @@ impl Schedule {
             Misfortune::Damage(machine) => damage(world, machine),
             Misfortune::Freeze(machine) => world.freeze(machine, for_us),
             Misfortune::ClockJump(machine, by_ms) => {
-                let machine = world.machine_mut(machine);
-                machine.clock.wall_offset_ms += by_ms;
-                machine.was_ahead |= machine.clock.wall_offset_ms > 0;
+                world.jump_clock(machine, by_ms);
                 world.exemptions.clock_changes_us.push(world.now_us);
                 world.sometimes.count("clock jumped");
             }

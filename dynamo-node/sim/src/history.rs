@@ -67,6 +67,8 @@ pub struct Wrote {
     pub deletes: bool,
     /// When its value expires, in microseconds of the world, if clocks are right.
     pub hides_us: Option<u64>,
+    /// When it may have been purged as expired. That is earlier only if the clocks of all owners were ahead.
+    pub purged_us: Option<u64>,
     /// The writes that its writer had seen and replaced.
     pub seen: Vec<WriteId>,
     /// What its writer was told.

@@ -11,6 +11,7 @@
 //! | [`workload`], [`manners`], [`history`] | clients and their history |
 //! | [`conditional`] | clients of conditional writes |
 //! | [`typed`] | clients of counters, sets and maps |
+//! | [`races`] | clients that mix all kinds of writes on a healthy cluster |
 //! | [`administrators`] | concurrent ring changes |
 //! | [`check`] | safety checks on the history |
 //! | [`register`], [`platters`], [`witness`] | observation of metadata, disks and messages |
@@ -38,6 +39,7 @@ pub mod mutant;
 pub mod network;
 pub mod options;
 pub mod platters;
+pub mod races;
 pub mod register;
 pub mod rng;
 pub mod run;

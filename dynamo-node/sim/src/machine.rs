@@ -48,8 +48,6 @@ pub struct Machine {
     pub was_wiped: bool,
     /// Whether its disk was replaced since everybody was last seen to hold the same, so that it may lack what it once acknowledged.
     pub may_lack_data: bool,
-    /// Whether its wall clock was ever ahead.
-    pub was_ahead: bool,
     /// Whether it is lost for good, and never starts again.
     pub is_destroyed: bool,
     /// Whether it was given up for lost once, whatever became of it since.
@@ -92,7 +90,6 @@ impl Machine {
             ring_at_start: None,
             was_wiped: false,
             may_lack_data: false,
-            was_ahead: false,
             is_destroyed: false,
             was_lost: false,
             edition: None,

@@ -1,5 +1,6 @@
 //! Runs and checks seeds, and prints how to reproduce a failure.
 
+use std::io::{self, Write};
 use std::process::ExitCode;
 use std::time::Instant;
 
@@ -7,7 +8,7 @@ use clap::Parser;
 use dynamo_sim::mutant::Mutant;
 use dynamo_sim::options::Options;
 use dynamo_sim::run::{Report, run};
-use dynamo_sim::sometimes::Sometimes;
+use dynamo_sim::sometimes::{Sometimes, WANTED_OF_RACES};
 use dynamo_sim::trace::Trace;
 
 /// Runs simulated clusters, each from one seed, and checks what their clients saw.
@@ -42,6 +43,9 @@ struct Cli {
     /// Change the replication factor in each seed.
     #[arg(long)]
     replicas: bool,
+    /// Race all kinds of writes in each seed, on a healthy cluster under planned maintenance.
+    #[arg(long, conflicts_with_all = ["conditional", "typed", "zones", "replicas", "events"])]
+    races: bool,
     /// Inject this bug, which a check should catch.
     #[arg(long, value_parser = mutant)]
     mutant: Option<Mutant>,
@@ -56,48 +60,71 @@ struct Cli {
     quiet: bool,
 }
 
+impl Cli {
+    fn needs_faults(&self) -> bool {
+        self.conditional || self.typed || self.zones || self.replicas
+    }
+}
+
 fn mutant(name: &str) -> Result<Mutant, String> {
     let known: Vec<&str> = Mutant::ALL.iter().map(|(_, name, _)| *name).collect();
     Mutant::named(name).ok_or_else(|| format!("unknown mutant; expected one of {}", known.join(", ")))
 }
 
-#[expect(clippy::print_stdout, reason = "the report goes to stdout")]
+/// The status that a shell reports for a process that SIGPIPE ended. An interrupted batch has not passed.
+const BROKEN_PIPE: u8 = 141;
+
 fn main() -> ExitCode {
-    let cli = Cli::parse();
+    match run_all(&Cli::parse(), &mut io::stdout().lock()) {
+        Ok(code) => code,
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => ExitCode::from(BROKEN_PIPE),
+        Err(error) => {
+            _ = writeln!(io::stderr(), "cannot write the report: {error}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+fn run_all(cli: &Cli, out: &mut impl Write) -> io::Result<ExitCode> {
     let seeds = cli.seed.map_or(cli.start..cli.start + cli.seeds, |seed| seed..seed + 1);
     let is_batch = seeds.end - seeds.start > 1;
     let (mut events, mut violations, mut sometimes) = (0, 0, Sometimes::default());
     let (mut runs, began) = (0_u64, Instant::now());
     for seed in seeds {
-        let report = run_one(&cli, seed);
+        let report = run_one(cli, seed);
         if !report.violations.is_empty() || !cli.quiet {
-            print!("{}", report.trace);
-            println!("{report}");
+            writeln!(out, "{}{report}", report.trace)?;
         }
         runs += 1;
         events += report.events;
         sometimes.merge(&report.sometimes);
         violations += u64::from(!report.violations.is_empty());
         if violations > 0 && !cli.keep_going {
-            return ExitCode::FAILURE;
+            return Ok(ExitCode::FAILURE);
         }
     }
     let ms = began.elapsed().as_millis().max(1);
-    println!(
+    writeln!(
+        out,
         "{runs} seeds, {events} events, {} events per second\n{sometimes}",
         u128::from(events) * 1_000 / ms
-    );
-    let missing = sometimes.missing();
+    )?;
+    let mut missing = sometimes.missing();
+    missing.retain(|what| if WANTED_OF_RACES.contains(what) { !cli.needs_faults() } else { !cli.races });
     if is_batch && cli.mutant.is_none() && !missing.is_empty() {
-        println!("never happened in this batch: {}", missing.join(", "));
-        return ExitCode::FAILURE;
+        writeln!(out, "never happened in this batch: {}", missing.join(", "))?;
+        return Ok(ExitCode::FAILURE);
     }
-    if violations > 0 { ExitCode::FAILURE } else { ExitCode::SUCCESS }
+    Ok(if violations > 0 { ExitCode::FAILURE } else { ExitCode::SUCCESS })
 }
 
 fn run_one(cli: &Cli, seed: u64) -> Report {
-    let mut options =
-        cli.mutant.map_or_else(|| Options::of_seed(seed), |mutant| Options::for_mutant(seed, mutant));
+    let mut options = match cli.mutant {
+        Some(mutant) => Options::for_mutant(seed, mutant),
+        None if cli.races => Options::with_races(seed),
+        None if cli.needs_faults() => Options::with_faults(seed),
+        None => Options::of_seed(seed),
+    };
     if cli.replicas {
         options = options.changing_replicas();
     }

@@ -7,6 +7,7 @@ mod distance;
 mod exposure;
 mod flaws;
 mod messages;
+mod races;
 mod replication;
 mod store;
 mod typed;
@@ -158,10 +159,18 @@ pub enum Mutant {
     ExpiresDuringMerge,
     /// P18: a counter is restored by adding the difference.
     RestoresByIncrement,
+    /// P19: a put does not wait in its key's queue.
+    PutsSkipQueue,
+    /// P19: a new coordinator does not wait for the previous one.
+    SkipsHandover,
+    /// P19: updates run between the two rounds of an outranked put.
+    FreesOutrankedTurn,
+    /// P5: a write marks as replaced what lost in its reader's merge. Only a script catches it.
+    SupersedesUnshown,
 }
 
 impl Mutant {
-    /// All of them, with their names and the checks that are meant to catch them.
+    /// Those that seeds catch, with their names and the checks that are meant to catch them.
     pub const ALL: &'static [(Self, &'static str, &'static [Check])] = &[
         (Self::SyncedTooEarly, "synced-too-early", &[Check::Survival]),
         (Self::ActorReused, "actor-reused", &[Check::OneDotOneWrite, Check::Survival]),
@@ -234,6 +243,9 @@ impl Mutant {
         (Self::ResetsAtNow, "resets-at-now", &[Check::AfterExpiry]),
         (Self::ExpiresDuringMerge, "expires-during-merge", &[Check::JoinLaws]),
         (Self::RestoresByIncrement, "restores-by-increment", &[Check::Restore]),
+        (Self::PutsSkipQueue, "puts-skip-queue", &[Check::OneOrder]),
+        (Self::SkipsHandover, "skips-handover", &[Check::OneOrder]),
+        (Self::FreesOutrankedTurn, "frees-outranked-turn", &[Check::OneOrder]),
     ];
 
     /// The mutant of that name.

@@ -1,10 +1,12 @@
 //! Derives a run's cluster, clients and fault classes from its seed.
 
+mod races;
 mod replication;
 mod zones;
 
 use dynamo_core::ids::ShardCount;
 use shared::quorum::Quorum;
+use shared::wire::Protocol;
 
 use crate::administrators::Government;
 use crate::conditional::Profile;
@@ -29,6 +31,8 @@ pub struct Options {
     pub conditional: Option<Profile>,
     /// The clients of counters, sets and maps, if there are any.
     pub typed: Option<typed::Profile>,
+    /// Races on a healthy cluster. They replace all other clients, faults and administrators.
+    pub races: Option<crate::races::Profile>,
     /// Which misfortunes there are.
     pub classes: Vec<Class>,
     /// At most how often each class of them strikes.
@@ -54,6 +58,11 @@ pub struct Options {
 impl Options {
     /// The standard swarm: what this seed stands for.
     pub fn of_seed(seed: u64) -> Self {
+        if seed % 11 == 6 { Self::with_races(seed) } else { Self::with_faults(seed) }
+    }
+
+    /// A run with faults.
+    pub fn with_faults(seed: u64) -> Self {
         let mut options = Self::on_a_lan(seed);
         let mut rng = Rng::new(seed ^ 0x0d15_7a9c);
         if rng.chance(400) && options.government.is_some() {
@@ -62,14 +71,14 @@ impl Options {
         if rng.chance(250) { options.across_zones() } else { options }
     }
 
-    /// The same on a LAN and with a fixed N. Regression tests rely on these runs staying the same.
-    pub fn on_a_lan(seed: u64) -> Self {
+    /// The same on a LAN and with a fixed N.
+    fn on_a_lan(seed: u64) -> Self {
         let typed = typed::Profile::draw(&mut Rng::new(seed ^ 0x0c4d_7e55));
         Self { typed: Some(typed), ..Self::without_types(seed) }
     }
 
-    /// The same without the typed workload. Regression tests rely on these runs staying the same.
-    pub fn without_types(seed: u64) -> Self {
+    /// The same without the typed workload.
+    fn without_types(seed: u64) -> Self {
         let mut options = Self::without_updates(seed);
         let mut rng = Rng::new(seed ^ 0x0ca5_9a05);
         let mut profile = Profile::draw(&mut rng);
@@ -91,15 +100,13 @@ impl Options {
         Self { conditional: Some(profile), ..options }
     }
 
-    /// The same without conditional writes, and always with N=3. Regression tests rely on these runs staying the same.
-    pub fn without_updates(seed: u64) -> Self {
+    /// The same without conditional writes, and always with N=3.
+    fn without_updates(seed: u64) -> Self {
         let (mut options, mut rng) = Self::plain(seed);
-        // By the seed itself: the others are what they were before this was asked for.
         let is_brought_back = seed % 10 == 5;
         if rng.chance(700) || is_brought_back {
             options.reap(&mut rng);
         }
-        // By the seed itself: the others are what they were before nodes could be drained.
         if seed % 10 == 7 {
             options.classes.push(Class::Drain);
         }
@@ -122,7 +129,6 @@ impl Options {
             // Rounds of comparisons in small messages, every second, would be more than a slow node can do.
             options.setup.config.compare_window = 16;
         }
-        // By the seed itself, too.
         options.setup.config.shards = ShardCount::up_to(match seed % 9 {
             0..=2 => 1,
             3..=4 => 2,
@@ -193,12 +199,10 @@ impl Options {
             season_ms: None,
             patience_max_ms: 3_000,
             quorums: None,
-            // By the seed itself: what else is drawn for a seed stays what it was.
             chains: seed % 2 == 1,
             buffers: rng.chance(300),
         };
         let mut duration_us = rng.between(4_000_000, 9_000_000);
-        // Every other pair of seeds, by the seed itself: the other pairs are what they were before rings moved.
         let government = (seed / 2 % 2 == 1).then(|| {
             setup.spares = rng.index(2) + 2;
             duration_us += 6_000_000;
@@ -210,6 +214,7 @@ impl Options {
             manners,
             conditional: None,
             typed: None,
+            races: None,
             classes,
             often: 4,
             government,
@@ -246,6 +251,13 @@ impl Options {
     #[must_use]
     pub fn rougher(mut self) -> Self {
         let mut rng = Rng::new(self.seed ^ 0x0709_4e55);
+        self.is_rough = true;
+        if let Some(profile) = &mut self.races {
+            *profile = crate::races::Profile::draw(rng.between(4, 10), &mut rng);
+            self.setup.delay_max_us = rng.pick(&[900, 5_000, 10_000]);
+            self.setup.disk_slowness = rng.pick(&[1, 1, 3]);
+            return self;
+        }
         self.duration_us = rng.between(8_000_000, 40_000_000);
         self.often = rng.pick(&[4, 8, 16]);
         self.manners.clients = rng.pick(&[2, 5, 9]);
@@ -253,7 +265,6 @@ impl Options {
         self.manners.keys = rng.pick(&[1, 3, 8]);
         self.setup.delay_max_us = rng.pick(&[900, 10_000, 80_000]);
         self.setup.disk_slowness = rng.pick(&[1, 1, 20]);
-        self.is_rough = true;
         self
     }
 
@@ -276,8 +287,10 @@ impl Options {
         if let Some(profile) = &mut self.typed {
             (profile.pause_ms, profile.aimed_per_mille) = (rng.pick(&[100, 400]), 1_000);
         }
-        // Mixed releases refuse typed keys until they are upgraded.
-        self.setup.mixes_releases &= rng.chance(300);
+        // Early releases refuse typed keys until they are upgraded.
+        if !rng.chance(300) && self.setup.predates_consensus() {
+            self.setup.protocol = Protocol::NEWEST;
+        }
         self.focus(&mut rng);
         self.is_focused_on_types = true;
         self

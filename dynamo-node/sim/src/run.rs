@@ -5,6 +5,7 @@
 mod absence;
 mod conditional;
 mod listing;
+mod races;
 mod repose;
 mod typed;
 mod zones;
@@ -13,6 +14,7 @@ use std::fmt;
 
 use dynamo_core::effect::Reply;
 use dynamo_core::ids::CallId;
+use dynamo_core::input::Input;
 use shared::token::Token;
 
 use crate::administrators::Administrators;
@@ -78,11 +80,12 @@ impl fmt::Display for Report {
         let rough = if options.is_rough { " --rough" } else { "" };
         let focus = if options.is_focused { " --conditional" } else { "" };
         let typed = if options.is_focused_on_types { " --typed" } else { "" };
+        let races = if options.races.is_some() { " --races" } else { "" };
         let zones = if options.setup.wan.is_some() { " --zones" } else { "" };
         let replicas = if options.setup.changes_replicas() { " --replicas" } else { "" };
         write!(
             f,
-            "\n{options:#?}\nreplay: dynamo-sim --seed {}{rough}{focus}{typed}{zones}{replicas}{mutant} --trace",
+            "\n{options:#?}\nreplay: dynamo-sim --seed {}{races}{rough}{focus}{typed}{zones}{replicas}{mutant} --trace",
             options.seed
         )
     }
@@ -100,6 +103,7 @@ pub fn run(options: Options, trace: Trace) -> Report {
         commands: Commands::default(),
         conditional: options.conditional.as_ref().map(Clients::new).unwrap_or_default(),
         typed: options.typed.as_ref().map(crate::typed::Clients::new).unwrap_or_default(),
+        races: crate::races::Clients::default(),
         scanner: Scanner::default(),
         administrators,
         schedule,
@@ -131,6 +135,7 @@ struct Run {
     commands: Commands,
     conditional: Clients,
     typed: crate::typed::Clients,
+    races: crate::races::Clients,
     scanner: Scanner,
     administrators: Option<Administrators>,
     schedule: Schedule,
@@ -146,6 +151,9 @@ struct Run {
 
 impl Run {
     fn play(&mut self) -> Result<(), Violation> {
+        if let Some(profile) = self.options.races.clone() {
+            return self.play_races(&profile);
+        }
         self.misfortunes()?;
         self.is_over = true;
         self.world.trace.line(self.world.now_us, None, || "everything is healed".to_owned());
@@ -208,7 +216,7 @@ impl Run {
         // Older releases order writes by their clocks alone.
         let setup = &self.options.setup;
         let has_majorities = !setup.changes_replicas() || setup.has_majority_quorums();
-        if self.options.is_thorough && !setup.mixes_releases && has_majorities {
+        if self.options.is_thorough && !setup.predates_consensus() && has_majorities {
             self.commands.start(&mut self.world);
         }
         if self.options.is_thorough {
@@ -249,6 +257,7 @@ impl Run {
                 self.commands.replied(world, call, &reply);
                 self.conditional.replied(world, call, &reply);
                 self.typed.replied(world, call, &reply);
+                self.races.replied(world, call, &reply);
                 self.workload.replied(world, call, *reply);
             }
             Some(Happening::Alarm(alarm)) => self.alarm(alarm),
@@ -265,6 +274,22 @@ impl Run {
             Some(what) => Err(self.violation(Check::Conduct, what)),
             None => Ok(()),
         }
+    }
+
+    /// Asks a node, and runs until it replies or the time is up.
+    fn call(
+        &mut self,
+        machine: usize,
+        timeout_us: u64,
+        question: impl FnOnce(CallId) -> Input,
+    ) -> Result<Option<Reply>, Violation> {
+        self.awaited = Some((self.world.ask(machine, question), None));
+        let until_us = self.world.now_us + timeout_us;
+        self.world.alarm(timeout_us, Alarm::Pause);
+        while self.world.now_us < until_us && matches!(self.awaited, Some((_, None))) {
+            self.step()?;
+        }
+        Ok(self.awaited.take().and_then(|(_, reply)| reply))
     }
 
     fn awaits(&self, call: CallId) -> bool {
@@ -300,6 +325,7 @@ impl Run {
             Alarm::Conditional(alarm) => self.conditional.alarm(&mut self.world, alarm),
             Alarm::Burst(key) if !self.is_over => self.burst(key),
             Alarm::Typed(alarm) => self.typed.alarm(&mut self.world, alarm),
+            Alarm::Race(alarm) => self.races.alarm(&mut self.world, alarm),
             Alarm::TypedBurst if !self.is_over => self.typed_burst(),
             Alarm::Aim(partition) if !self.is_over => {
                 self.aim_at(partition);
@@ -531,8 +557,6 @@ impl Run {
         let damages = happened(|what| matches!(what, Misfortune::Damage(_))).count().min(1);
         let losses = usize::from(self.world.machines.iter().any(|machine| machine.was_lost));
         let quorum = self.world.scale();
-        let n =
-            usize::from(self.options.setup.replication_factors.iter().copied().min().unwrap_or(quorum.n()));
         let disks = wipes + restored + damages + losses;
         let (owners, disks) = self.zone_loss.map_or((disks, disks), |loss| (loss.owners, loss.disks));
         let has_happened = |what| self.world.sometimes.times(what) > 0;
@@ -544,7 +568,6 @@ impl Run {
             copied_us: copied_us.unwrap_or(0),
             quorum_least: if self.administrators.is_some() { quorum.r().max(quorum.w()) } else { 1 },
             clocks_jumped: has_happened("clock jumped"),
-            clocks_ahead: self.world.machines.iter().filter(|machine| machine.was_ahead).count() >= n,
         }
     }
 

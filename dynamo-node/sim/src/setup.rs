@@ -30,6 +30,9 @@ pub const LINEARIZABLE: BucketId = BucketId(0x11ea);
 /// Its name, also where it is created after an upgrade.
 pub(crate) const LINEARIZABLE_NAME: &str = "linearizable";
 
+/// The protocol of release 0.3, which added updates, ordered writes and listings with versions.
+const CONSENSUS_SINCE: u16 = 3;
+
 /// What a cluster is made of.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "each is drawn by itself")]
@@ -64,11 +67,11 @@ pub struct Setup {
     pub config: Config,
     /// Whether the nodes start as members; if not, they wait to be founded.
     pub founded: bool,
-    /// Whether each start may be with another release.
-    pub mixes_releases: bool,
+    /// The cluster's protocol at the start. Until it is upgraded, each node starts with that release or the newest.
+    pub protocol: Protocol,
     /// Whether nodes have to learn where the others are.
     pub learns_addresses: bool,
-    /// Whether clients send updates. The cluster then has a linearizable bucket, unless releases are mixed.
+    /// Whether clients send updates. The cluster then has a linearizable bucket, if its protocol allows one.
     pub has_updates: bool,
 }
 
@@ -91,7 +94,7 @@ impl Setup {
             disk_slowness: 1,
             config: quick(),
             founded: true,
-            mixes_releases: false,
+            protocol: Protocol::NEWEST,
             learns_addresses: false,
             has_updates: false,
         }
@@ -131,10 +134,24 @@ impl Setup {
         config.fills_at_once = rng.pick(&[1, 16]);
         config.sweep_rows = rng.pick(&[1, 512]);
         config.repair_interval_ms = rng.between(400, 1_500);
-        self.mixes_releases = rng.chance(400);
+        self.protocol = match rng.below(10) {
+            0..3 => Protocol::FIRST,
+            3..6 => Protocol::numbered(CONSENSUS_SINCE),
+            _ => Protocol::NEWEST,
+        };
         self.handle_us = rng.pick(&[0, 0, 0, 300, 1_000, 3_000]);
         self.config.lean_from_gets_per_second = rng.pick(&[0, 0, 2_000]);
         self
+    }
+
+    /// Whether some nodes run an older release.
+    pub(crate) fn mixes_releases(&self) -> bool {
+        self.protocol < Protocol::NEWEST
+    }
+
+    /// Whether that release is older than 0.3.
+    pub(crate) fn predates_consensus(&self) -> bool {
+        self.protocol.number() < CONSENSUS_SINCE
     }
 
     /// Whether administrators change the replication factor.
@@ -172,7 +189,7 @@ impl Setup {
         // Clients that never read make more siblings in a run than a key may have; that they are refused is not what is looked for.
         let siblings = Bucket { siblings_max: Some(u32::MAX), ..Bucket::plain(name("default")) };
         let mut buckets = BTreeMap::from([(SIBLINGS, siblings), (LWW, lww)]);
-        let has_linearizable = self.has_updates && !self.mixes_releases;
+        let has_linearizable = self.has_updates && !self.predates_consensus();
         if has_linearizable {
             let conflict_policy = rng.pick(&[ConflictPolicy::Siblings, ConflictPolicy::Lww]);
             buckets
@@ -198,8 +215,7 @@ impl Setup {
             value_bytes_max: 1 << 20,
             buckets: buckets.into_iter().collect(),
         };
-        let protocol = if self.mixes_releases { Protocol::FIRST } else { Protocol::NEWEST };
-        let mut state = ClusterState { protocol, ..state.into() };
+        let mut state = ClusterState { protocol: self.protocol, ..state.into() };
         if has_linearizable {
             state.bucket_options.entry(LINEARIZABLE).or_default().linearizable = true;
         }

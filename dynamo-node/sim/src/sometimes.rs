@@ -108,6 +108,7 @@ pub const WANTED: &[&str] = &[
     "record streamed",
     "record transferred",
     "release exchanged",
+    "release with consensus exchanged",
     "remove done",
     "repaired by a scheduled comparison",
     "replace done",
@@ -147,6 +148,16 @@ pub const WANTED: &[&str] = &[
     "zone lost for good",
     "zone wiped",
     "zone with several members destroyed",
+];
+
+/// The same for its runs with races.
+pub const WANTED_OF_RACES: &[&str] = &[
+    "raced request checked for one order",
+    "raced through a conversion",
+    "raced through a decommission",
+    "raced through a drain",
+    "raced through a join",
+    "raced through a restart",
 ];
 
 /// Counts by name.
@@ -193,7 +204,7 @@ impl Sometimes {
 
     /// What never happened and should have.
     pub fn missing(&self) -> Vec<&'static str> {
-        WANTED.iter().copied().filter(|what| self.times(what) == 0).collect()
+        WANTED.iter().chain(WANTED_OF_RACES).copied().filter(|what| self.times(what) == 0).collect()
     }
 }
 

@@ -193,6 +193,7 @@ impl Workload {
                     has_twins: false,
                     deletes: *deletes,
                     hides_us,
+                    purged_us: None,
                     seen,
                     told: WriteOutcome::Unknown,
                 });
@@ -398,6 +399,12 @@ impl Workload {
             let row = Row::new(place.bucket, place.key.clone());
             place.was_cut = world.cut_rows.contains(&row);
             place.forgot_requests = world.forgetful_rows.contains(&row);
+        }
+        for wrote in &mut self.history.writes {
+            if let (Some(place), Some(hides_us)) = (self.history.places.get(wrote.place), wrote.hides_us) {
+                let row = Row::new(place.bucket, place.key.clone());
+                wrote.purged_us = world.purged_as_expired_us(&row, wrote.at_us, hides_us);
+            }
         }
         for (request, write) in &self.requests {
             if let Some(wrote) = self.history.writes.get_mut(write.0) {

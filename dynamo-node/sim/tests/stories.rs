@@ -1,6 +1,7 @@
 //! Stories: what the cluster promises, told one at a time.
 
 mod consensus;
+mod regressions;
 mod typed;
 
 use dynamo_core::ids::CallId;

@@ -28,6 +28,7 @@ pub(crate) struct Limits<'a> {
 type Finding = Option<(u64, String)>;
 
 pub(crate) fn check(history: &KeyHistory, limits: &Limits<'_>, sometimes: &mut Sometimes) -> Vec<Violation> {
+    // Under faults, plain writes and updates have no common order. `races` checks them on a healthy cluster.
     let is_mixed = history.usage == Usage::Session && history.bucket != BucketKind::Linearizable;
     let end_us = if is_mixed { limits.void_us.min(limits.plain_void_us) } else { limits.void_us };
     let mut entries = until(&history.entries, end_us);

@@ -55,7 +55,7 @@ impl<'a> Judge<'a> {
             history,
             circumstances,
             pasts: Pasts::of(history),
-            gone: Gone::of(history, circumstances.clocks_ahead),
+            gone: Gone::of(history),
             sessions: Sessions::default(),
             acknowledged: BTreeMap::new(),
             lasting: BTreeMap::new(),

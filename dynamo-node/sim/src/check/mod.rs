@@ -3,6 +3,7 @@
 //! Causality is derived from what each writer had seen, transitively, and never from the cluster's clocks.
 //! `run` checks that the disks converge.
 
+pub mod catch_up;
 pub(crate) mod conditional;
 mod judge;
 pub mod linearizable;
@@ -44,6 +45,8 @@ pub enum Check {
     Linearizable,
     /// In an ordinary bucket, plain requests and updates see each other's acknowledged writes.
     MixedWrites,
+    /// On a healthy cluster, all writes of a last-writer-wins key and its final state match one serial order.
+    OneOrder,
     /// A version never names two writes, even after a purge.
     UniqueVersions,
     /// Each decided proposal includes all those of lower ballots.
@@ -82,7 +85,8 @@ pub enum Check {
     Forgery,
     /// After healing, every key can be read and written.
     Availability,
-    /// The same while a member is away and another was just restarted, with the cluster's own R and W.
+    /// The same while a member is away and another was just restarted, with the cluster's own R and W. No request fails
+    /// during planned maintenance.
     Service,
     /// A node takes its store for one that lacks data only if it does; and no longer than until it is refilled.
     Belief,
@@ -161,8 +165,6 @@ pub struct Circumstances {
     pub quorum_least: u8,
     /// Whether wall clocks jumped, so that nobody can say from outside when a value expires.
     pub clocks_jumped: bool,
-    /// Whether so many clocks were ahead at some time that all owners of a key may have taken it for expired, and reaped it.
-    pub clocks_ahead: bool,
 }
 
 /// A value that lies on a disk at the end, whether anybody reads it or not.

@@ -70,11 +70,11 @@ pub(super) struct Gone {
 }
 
 impl Gone {
-    /// Nothing is gone yet. Where all owners' clocks may have been ahead, a value may expire at once.
-    pub(super) fn of(history: &History, clocks_ahead: bool) -> Self {
+    /// Nothing is gone yet.
+    pub(super) fn of(history: &History) -> Self {
         let mut ahead = vec![Vec::new(); history.places.len()];
         for (number, wrote) in history.writes.iter().enumerate() {
-            let hides_us = wrote.hides_us.map(|hides_us| if clocks_ahead { wrote.at_us } else { hides_us });
+            let hides_us = wrote.hides_us.into_iter().chain(wrote.purged_us).min();
             let ends_us = if wrote.deletes { Some(wrote.at_us) } else { hides_us };
             if let (Some(ends_us), Some(of_place)) = (ends_us, ahead.get_mut(wrote.place))
                 && wrote.told != WriteOutcome::Refused

@@ -1,5 +1,7 @@
 //! The faults and workloads under which each mutant shows.
 
+use shared::wire::Protocol;
+
 use super::Mutant;
 use crate::administrators::Government;
 use crate::fault::Class;
@@ -76,9 +78,12 @@ impl Mutant {
             | Self::OwnClockDecides
             | Self::GossipsWithoutPause
             | Self::HidesHigherStamp
-            | Self::TtlChangeIsAWrite
             | Self::RestampsDuplicates
             | Self::StatusGrowsOld => options.is_thorough = true,
+            // Later protocols change a TTL by an update.
+            Self::TtlChangeIsAWrite => {
+                (options.is_thorough, options.setup.protocol) = (true, Protocol::numbered(3));
+            }
             Self::ScansOneReplica | Self::ScanOmitsTombstones => {
                 (options.is_thorough, options.setup.nodes) = (true, 3);
                 (options.manners.keys, options.manners.clears_per_mille) = (16, 600);
@@ -125,6 +130,7 @@ impl Mutant {
         self.expose_typed(options);
         self.expose_replication(options);
         self.expose_distance(options);
+        self.expose_races(options);
     }
 
     fn classes(self) -> &'static [Class] {
@@ -188,6 +194,10 @@ impl Mutant {
             | Self::PartitionActor
             | Self::KeepsEmptiedTtl
             | Self::RestoresByIncrement
+            | Self::PutsSkipQueue
+            | Self::SkipsHandover
+            | Self::FreesOutrankedTurn
+            | Self::SupersedesUnshown
             | Self::LeftUnsaid => &[],
             Self::IgnoresNewAddresses => &[Class::Move],
             Self::BootsForgotten | Self::StartsUncounted | Self::LackStaysNoted => {

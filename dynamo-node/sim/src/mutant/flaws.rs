@@ -30,6 +30,9 @@ impl Mutant {
             Self::KeepsEmptiedTtl => flaws.keeps_emptied_ttl = true,
             Self::ResetsAtNow => flaws.resets_at_now = true,
             Self::SingleClockExpiry => flaws.single_clock_expiry = true,
+            Self::PutsSkipQueue => flaws.puts_skip_queue = true,
+            Self::SkipsHandover => flaws.skips_handover = true,
+            Self::FreesOutrankedTurn => flaws.frees_outranked_turn = true,
             _ => {}
         }
         flaws

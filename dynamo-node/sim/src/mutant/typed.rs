@@ -44,6 +44,11 @@ pub(crate) fn tamper(mutant: Mutant, kind: &mut OpKind, held: Option<&Record>, w
         OpKind::Reap { what: what @ Reaped::Expiry(()), .. } if mutant == Mutant::ReapsEntries => {
             return *what = Reaped::Record;
         }
+        OpKind::Coordinate { write, .. } if mutant == Mutant::SupersedesUnshown => {
+            let siblings = held.into_iter().flat_map(|held| held.siblings.iter());
+            let covered = siblings.filter(|(dot, _)| write.past.clock.contains(**dot));
+            return write.past.requests.extend(covered.map(|(_, sibling)| sibling.request));
+        }
         OpKind::Merge { record, stamped } => (Arc::clone(record), *stamped),
         OpKind::MergeEncoded { encoded, stamped } => (decoded(encoded), *stamped),
         _ => return,

@@ -1,6 +1,7 @@
 //! The options of a run in which administrators change the replication factor.
 
 use shared::quorum::Quorum;
+use shared::wire::Protocol;
 
 use super::Options;
 use crate::administrators::Government;
@@ -48,8 +49,10 @@ impl Options {
         setup.quorum = Quorum::new(n, r, w).expect("no more than N");
         // Every partition moves in each change.
         setup.partitions = setup.partitions.min(32);
-        // Mixed releases refuse the change until they are upgraded.
-        setup.mixes_releases &= rng.chance(400);
+        // Early releases refuse the change until they are upgraded.
+        if !rng.chance(400) && setup.predates_consensus() {
+            setup.protocol = Protocol::NEWEST;
+        }
         if !setup.has_majority_quorums() {
             // These clients need a majority, which no explicit R or W is for every N.
             (self.conditional, self.typed) = (None, None);

@@ -26,10 +26,19 @@ use crate::setup::LINEARIZABLE_NAME;
 pub(super) const PROBES_MAX: usize = 3;
 pub(super) const PROBE_TIMEOUT_US: u64 = 5_000_000;
 
+/// Creates or converts a bucket.
+pub(super) fn make_linearizable(bucket: &str) -> Command {
+    let mut options = BucketOptionsPatch::default();
+    options.linearizable = Some(true);
+    let patch =
+        Box::new(BucketPatch { conflict_policy: Some(ConflictPolicy::Lww), ..BucketPatch::default() });
+    Command::SetBucket { name: name(bucket), expects: BucketExpects::Either, patch, options }
+}
+
 impl Run {
     pub(super) fn schedule_bursts(&mut self) {
         let Some(profile) = &self.options.conditional else { return };
-        if let Some(at_us) = profile.upgrade_us.filter(|_| self.options.setup.mixes_releases) {
+        if let Some(at_us) = profile.upgrade_us.filter(|_| self.options.setup.mixes_releases()) {
             self.world.alarm(at_us, Alarm::Upgrade);
         }
         self.schedule_alarms(profile.pause_ms, profile.aimed_per_mille, Alarm::Burst(None));
@@ -97,11 +106,14 @@ impl Run {
         }
     }
 
-    /// Takes the next step of a rolling upgrade, which ends with the creation of the linearizable bucket.
+    /// Takes the next step of a rolling upgrade, and then creates the linearizable bucket if there is none.
     pub(super) fn upgrade(&mut self) {
         let world = &mut self.world;
-        if world.linearizable_bucket().is_some() {
-            return world.sometimes.count("linearizable bucket created after an upgrade");
+        if world.linearizable_bucket().is_some() && world.in_force().protocol == Protocol::NEWEST {
+            return world.sometimes.add(
+                "linearizable bucket created after an upgrade",
+                world.setup.predates_consensus().into(),
+            );
         }
         world.is_upgraded = true;
         let author = Author { name: "admin-of-upgrades".to_owned(), serial: "98".to_owned() };
@@ -115,26 +127,14 @@ impl Run {
         } else if world.in_force().protocol < Protocol::NEWEST {
             world.ask(member, |call| Input::Admin(call, author, Admin::FinishUpgrade(Protocol::NEWEST)));
         } else {
-            let mut options = BucketOptionsPatch::default();
-            options.linearizable = Some(true);
-            let patch = Box::new(BucketPatch {
-                conflict_policy: Some(ConflictPolicy::Lww),
-                ..BucketPatch::default()
-            });
-            let create = Command::SetBucket {
-                name: name(LINEARIZABLE_NAME),
-                expects: BucketExpects::Either,
-                patch,
-                options,
-            };
-            world.ask(member, |call| Input::Command(call, author, create));
+            world.ask(member, |call| Input::Command(call, author, make_linearizable(LINEARIZABLE_NAME)));
         }
         world.alarm(300_000, Alarm::Upgrade);
     }
 
     /// Updates every key through any member but those that are away. `None` writes a new value.
     pub(super) fn update_all(&mut self, action: Option<Action>, away: &[usize]) -> Result<(), Violation> {
-        if self.world.in_force().protocol < Protocol::NEWEST {
+        if !self.world.in_force().has_consensus() {
             return Ok(());
         }
         for key in 0..self.conditional.keys.len() {
@@ -186,7 +186,7 @@ impl Run {
     /// Every key was deleted, and purging has ended: no row may be left, not even a promise.
     pub(super) fn check_purged(&mut self) {
         if self.options.setup.config.reap_after_ms > REAP_AFTER_MAX_MS
-            || self.world.in_force().protocol < Protocol::NEWEST
+            || !self.world.in_force().has_consensus()
         {
             return;
         }
@@ -204,7 +204,7 @@ impl Run {
             let limits = Limits {
                 void_us: world.exemptions.void_us.unwrap_or(u64::MAX),
                 // Older releases order writes by their clocks alone.
-                plain_void_us: if world.setup.mixes_releases && key.bucket == BucketKind::Lww {
+                plain_void_us: if world.setup.predates_consensus() && key.bucket == BucketKind::Lww {
                     0
                 } else {
                     data_lost_us

@@ -13,7 +13,6 @@ use shared::wire::rpc::{Answer, Request, Response, Verb};
 use super::{Run, owners};
 use crate::check::Violation;
 use crate::clock::EPOCH_MS;
-use crate::event::Alarm;
 use crate::history::Place;
 
 /// How long an owner may take to answer for a page, in milliseconds.
@@ -43,17 +42,9 @@ impl Run {
             let verb = Verb::Keys(Keys { bucket: place.bucket, partition, after, limit: 1 });
             let id = RequestId(self.world.rng.draw_u128());
             let request = Request::new(id, EPOCH_MS + self.world.now_us / 1_000, PATIENCE_MS, verb);
-            let call = self.world.ask(owner, |call| Input::Client(call, request));
-            let patience_us = u64::from(PATIENCE_MS) * 1_000;
-            let until_us = self.world.now_us + patience_us;
-            self.world.alarm(patience_us, Alarm::Pause);
-            self.awaited = Some((call, None));
-            while self.world.now_us < until_us && matches!(self.awaited, Some((_, None))) {
-                self.step()?;
-            }
-            let Some((_, Some(Reply::Client(Response { result: Ok(Answer::Keys(page)), .. })))) =
-                self.awaited.take()
-            else {
+            let reply =
+                self.call(owner, u64::from(PATIENCE_MS) * 1_000, |call| Input::Client(call, request))?;
+            let Some(Reply::Client(Response { result: Ok(Answer::Keys(page)), .. })) = reply else {
                 return Ok(None);
             };
             listed.extend(page.keys);

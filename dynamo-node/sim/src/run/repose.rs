@@ -74,13 +74,12 @@ impl Run {
         let place = 0;
         let wrong = self.world.rng.pick(&members);
         let by_ms = self.world.rng.pick(&[2 * HOUR_MS, -2 * HOUR_MS]);
-        self.world.machine_mut(wrong).clock.wall_offset_ms += by_ms;
+        self.world.jump_clock(wrong, by_ms);
         // Where all owners agree that it has expired, it is reaped, and nobody can know better.
         let owners = self.workload.history.places.get(place).map(|place| owners(&self.world, place));
         let mut owners =
             members.iter().filter(|&&member| owners.is_some_and(|owners| owners.contains(member)));
         let is_excused = owners.all(|&owner| self.world.machine(owner).clock.wall_offset_ms > HOUR_MS / 2);
-        self.world.machine_mut(wrong).was_ahead |= is_excused;
         let write = self.workload.history.writes.len();
         let lives_ms = Some(HOUR_MS.unsigned_abs());
         let deed =
@@ -109,7 +108,7 @@ impl Run {
             let what = format!("the clock of {name} is off by {} h, and {what}", by_ms / HOUR_MS);
             self.violations.push(self.violation(Check::Listing, what));
         }
-        self.world.machine_mut(wrong).clock.wall_offset_ms -= by_ms;
+        self.world.jump_clock(wrong, -by_ms);
         Ok(())
     }
 }

@@ -1,7 +1,6 @@
 //! Schedules the typed workload, and reads and deletes its keys after healing.
 
 use shared::token::{PartitionId, Token};
-use shared::wire::protocol::Protocol;
 
 use super::Run;
 use super::conditional::{PROBE_TIMEOUT_US, PROBES_MAX};
@@ -30,7 +29,7 @@ impl Run {
     }
 
     pub(super) fn typed_burst(&mut self) {
-        let is_enabled = self.world.in_force().protocol >= Protocol::NEWEST;
+        let is_enabled = self.world.in_force().has_consensus();
         let Some(profile) = self.options.typed.as_ref().filter(|_| is_enabled) else { return };
         let turn = usize::try_from(self.world.now_us / 1_000 / profile.turn_ms).unwrap_or(0);
         if let Some(key) = self.typed.key_of(&self.world, profile, turn % profile.kinds.len()) {
@@ -53,7 +52,7 @@ impl Run {
 
     /// A convergent update must succeed through any member but those that are away.
     pub(super) fn increment_without(&mut self, away: &[usize]) -> Result<(), Violation> {
-        if self.options.typed.is_none() || self.world.in_force().protocol < Protocol::NEWEST {
+        if self.options.typed.is_none() || !self.world.in_force().has_consensus() {
             return Ok(());
         }
         let members: Vec<usize> =

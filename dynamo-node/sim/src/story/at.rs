@@ -1,6 +1,7 @@
 //! One node of a scripted scenario: faults, requests and disk inspection.
 
 use dynamo_core::effect::Reply;
+use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
 use dynamo_core::store::change::{Change, leaf_of, leaf_share};
 use shared::context::Context;
@@ -10,7 +11,7 @@ use shared::key::Value;
 use shared::level::Durability;
 use shared::wire::client::{Get, Got, Put, Written};
 use shared::wire::look::{Look, NodeStatus, Seen};
-use shared::wire::rpc::{Answer, Request, Response, Verb};
+use shared::wire::rpc::{Answer, Request, Stamping, Verb};
 
 use super::{Cluster, in_words, key_of, values};
 use crate::clock::EPOCH_MS;
@@ -31,6 +32,8 @@ pub struct Wish {
     pub context: Option<Context>,
     /// The request's id, to send it a second time; drawn if it is not given.
     pub id: Option<RequestId>,
+    /// How a put ranks under last-writer-wins.
+    pub stamping: Stamping,
 }
 
 /// A node of a story.
@@ -87,7 +90,7 @@ impl At<'_> {
 
     /// Makes the wall clock jump.
     pub fn jump(&mut self, ms: i64) {
-        self.cluster.world.machine_mut(self.position).clock.wall_offset_ms += ms;
+        self.cluster.world.jump_clock(self.position, ms);
     }
 
     /// Makes a key's record unreadable.
@@ -136,11 +139,16 @@ impl At<'_> {
 
     /// Writes a value, or a tombstone.
     pub fn write(&mut self, key: &str, value: Option<&str>, wish: Wish) -> Result<Written, Failure> {
-        let id = wish.id;
-        match self.request(id, Verb::Put(put(self.cluster.bucket, key, value, wish)))? {
+        let call = self.begin_write(key, value, wish);
+        match self.cluster.answer(call)? {
             Answer::Written(written) => Ok(written),
             other => panic!("a put was answered with {other:?}"),
         }
+    }
+
+    /// Sends a write without waiting for its response.
+    pub fn begin_write(&mut self, key: &str, value: Option<&str>, wish: Wish) -> CallId {
+        self.begin(wish.id, wish.stamping, Verb::Put(put(self.cluster.bucket, key, value, wish)))
     }
 
     /// Reads a key.
@@ -177,17 +185,20 @@ impl At<'_> {
         }
     }
 
-    pub(super) fn request(&mut self, id: Option<RequestId>, verb: Verb) -> Result<Answer, Failure> {
+    /// Runs any request.
+    pub fn request(&mut self, id: Option<RequestId>, verb: Verb) -> Result<Answer, Failure> {
+        let call = self.begin(id, Stamping::default(), verb);
+        self.cluster.answer(call)
+    }
+
+    fn begin(&mut self, id: Option<RequestId>, stamping: Stamping, verb: Verb) -> CallId {
         let world = &mut self.cluster.world;
         let id = id.unwrap_or(RequestId(world.rng.draw_u128()));
         let sent_ms = EPOCH_MS + world.now_us / 1_000;
         let mut request = Request::new(id, sent_ms, 5_000, verb);
         request.options.reads_collections = true;
-        match self.cluster.call(self.position, |call| Input::Client(call, request)) {
-            Some(Reply::Client(Response { result, .. })) => result,
-            None => Err(Failure::OutcomeUnknown { needed: 0, reached: 0 }),
-            Some(other) => panic!("a client was answered with {other:?}"),
-        }
+        request.options.stamping = stamping;
+        world.ask(self.position, |call| Input::Client(call, request))
     }
 }
 

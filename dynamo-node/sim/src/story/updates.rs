@@ -22,6 +22,16 @@ impl Cluster {
         self.world.hold(Hold(Box::new(move |from, to, body| matches(from + 1, to + 1, body))));
     }
 
+    /// The messages from one node to another that are held back.
+    pub fn held(&self, from: usize, to: usize) -> impl Iterator<Item = &Body> {
+        let held = self
+            .world
+            .held
+            .iter()
+            .filter(move |(sender, receiver, _)| (sender + 1, receiver + 1) == (from, to));
+        held.map(|(_, _, envelope)| &envelope.body)
+    }
+
     /// Loses the messages that are held back.
     pub fn lose_held(&mut self) {
         self.world.held.clear();
@@ -46,14 +56,15 @@ impl Cluster {
         self.responses.contains_key(&call)
     }
 
+    /// Waits for the response to a request that was begun.
+    pub fn answer(&mut self, call: CallId) -> Result<Answer, Failure> {
+        self.until(|cluster| cluster.is_answered(call));
+        self.responses.remove(&call).unwrap_or(Err(Failure::OutcomeUnknown { needed: 0, reached: 0 }))
+    }
+
     /// Waits for the response to [`At::begin_update`].
     pub fn updated(&mut self, call: CallId) -> Result<Updated, Failure> {
-        self.until(|cluster| cluster.is_answered(call));
-        match self
-            .responses
-            .remove(&call)
-            .unwrap_or(Err(Failure::OutcomeUnknown { needed: 0, reached: 0 }))?
-        {
+        match self.answer(call)? {
             Answer::Updated(updated) => Ok(updated),
             other => panic!("an update was answered with {other:?}"),
         }

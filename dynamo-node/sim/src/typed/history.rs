@@ -1,9 +1,11 @@
 //! The requests on one typed key, and their responses.
 
 use dynamo_core::row::Row;
+use shared::error::{Failure, Outcome};
 use shared::key::Value;
-use shared::wire::client::Got;
-use shared::wire::update::{Operation, OperationError, Output, Version};
+use shared::wire::client::{Get, Got, Put};
+use shared::wire::rpc::{Answer, Verb};
+use shared::wire::update::{Convergent, Operation, OperationError, Output, Update, Version};
 
 use super::{Shape, Usage};
 
@@ -22,6 +24,43 @@ pub(crate) enum Command {
         is_convergent: bool,
         version: Option<Version>,
     },
+}
+
+impl Command {
+    /// Its request, after these earlier ones. Quorums that are not set are the bucket's.
+    pub(crate) fn verb(
+        &self,
+        row: &Row,
+        entries: &[Entry],
+        [r, w]: [Option<u8>; 2],
+        strict: Option<bool>,
+    ) -> Verb {
+        let (bucket, key) = (row.bucket(), row.key().clone());
+        match self.clone() {
+            Self::Get => Verb::Get(Get { bucket, key, r, strict }),
+            Self::Put { value, ttl_ms, read } => {
+                let context = read.and_then(|read| entries.get(read)?.got()).map(|got| got.context.clone());
+                Verb::Put(Put {
+                    bucket,
+                    key,
+                    value,
+                    context,
+                    w,
+                    strict,
+                    durability: None,
+                    time_to_live_ms: ttl_ms,
+                })
+            }
+            Self::Update { operations, is_convergent, version } => {
+                let mut convergent = Convergent::default();
+                (convergent.r, convergent.w, convergent.strict) = (r, w, strict);
+                let mut update = Update::new(bucket, key, operations);
+                update.convergent = is_convergent.then_some(convergent);
+                update.preconditions.extend(version.map(Into::into));
+                Verb::Update(update)
+            }
+        }
+    }
 }
 
 /// The quorums of a request, on the scale of the history. Those of consensus are a strict majority.
@@ -50,6 +89,19 @@ pub(crate) enum Response {
     Updated(Vec<Result<Output, OperationError>>),
 }
 
+impl Response {
+    pub(crate) fn of(result: Result<Answer, Failure>) -> Self {
+        match result {
+            Ok(Answer::Got(got)) => Self::Got(got),
+            Ok(Answer::Updated(updated)) if updated.is_applied => Self::Updated(updated.results),
+            Ok(Answer::Updated(_)) => Self::Refused,
+            Ok(_) => Self::Written,
+            Err(failure) if failure.outcome() == Outcome::Unchanged => Self::Refused,
+            Err(_) => Self::Unknown,
+        }
+    }
+}
+
 /// A request, including its retries.
 #[derive(Debug, Clone)]
 pub(crate) struct Entry {
@@ -64,7 +116,7 @@ pub(crate) struct Entry {
 }
 
 impl Entry {
-    pub(super) fn new(command: Command, quorums: Quorums, began_us: u64) -> Self {
+    pub(crate) fn new(command: Command, quorums: Quorums, began_us: u64) -> Self {
         Self { command, quorums, began_us, ended_us: u64::MAX, response: Response::Unknown, is_final: false }
     }
 

@@ -15,13 +15,12 @@ use dynamo_core::gateway::{Next, Retries};
 use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
 use dynamo_core::row::Row;
-use shared::error::{Failure, Outcome};
+use shared::error::Failure;
 use shared::id::RequestId;
 use shared::key::Key;
 use shared::token::PartitionId;
-use shared::wire::client::{Get, Put};
 use shared::wire::rpc::{Answer, Request, Stamping, Verb};
-use shared::wire::update::{Convergent, Operation, Update};
+use shared::wire::update::Operation;
 
 use crate::commands::{any_member, cluster_time, skewed_time};
 use crate::event::Alarm;
@@ -217,8 +216,8 @@ impl Clients {
         let is_default = |count| world.setup.changes_replicas() && count == world.scale().w();
         let asked = [entry.quorums.r, entry.quorums.w]
             .map(|count| (!is_default(count)).then(|| world.explicit(count)));
-        let mut request =
-            Request::new(RequestId(world.rng.draw_u128()), sent_ms, 0, verb(key, &entry, asked));
+        let verb = entry.command.verb(&key.row, &key.entries, asked, Some(entry.quorums.is_strict));
+        let mut request = Request::new(RequestId(world.rng.draw_u128()), sent_ms, 0, verb);
         request.options.reads_collections = true;
         if matches!(entry.command, Command::Put { .. }) {
             request.options.stamping = Stamping::At(sent_ms * 1_000);
@@ -256,14 +255,7 @@ impl Clients {
                 sending.call = None;
                 return self.wait(world, pause_ms * 1_000, client);
             }
-            Next::Done(Ok(Answer::Got(got))) => Response::Got(got),
-            Next::Done(Ok(Answer::Updated(updated))) if updated.is_applied => {
-                Response::Updated(updated.results)
-            }
-            Next::Done(Ok(Answer::Updated(_))) => Response::Refused,
-            Next::Done(Ok(_)) => Response::Written,
-            Next::Done(Err(failure)) if failure.outcome() == Outcome::Unchanged => Response::Refused,
-            Next::Done(Err(_)) => Response::Unknown,
+            Next::Done(result) => Response::of(result),
         };
         if !matches!(entry.response, Response::Unknown) {
             entry.ended_us = world.now_us;
@@ -295,35 +287,5 @@ impl Client {
 impl Sending {
     fn left_ms(&self, world: &World) -> u64 {
         self.deadline_us.saturating_sub(world.now_us) / 1_000
-    }
-}
-
-fn verb(history: &KeyHistory, Entry { command, quorums, .. }: &Entry, [r, w]: [Option<u8>; 2]) -> Verb {
-    let (bucket, key) = (history.row.bucket(), history.row.key().clone());
-    let strict = Some(quorums.is_strict);
-    match command.clone() {
-        Command::Get => Verb::Get(Get { bucket, key, r, strict }),
-        Command::Put { value, ttl_ms, read } => {
-            let context =
-                read.and_then(|read| history.entries.get(read)?.got()).map(|got| got.context.clone());
-            Verb::Put(Put {
-                bucket,
-                key,
-                value,
-                context,
-                w,
-                strict,
-                durability: None,
-                time_to_live_ms: ttl_ms,
-            })
-        }
-        Command::Update { operations, is_convergent, version } => {
-            let mut convergent = Convergent::default();
-            (convergent.r, convergent.w, convergent.strict) = (r, w, strict);
-            let mut update = Update::new(bucket, key, operations);
-            update.convergent = is_convergent.then_some(convergent);
-            update.preconditions.extend(version.map(Into::into));
-            Verb::Update(update)
-        }
     }
 }

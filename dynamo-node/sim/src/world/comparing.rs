@@ -14,6 +14,7 @@ use shared::token::PartitionId;
 
 use super::{World, quorum_of};
 use crate::check::Check;
+use crate::check::catch_up::{Claim, Owners};
 
 /// What another machine held at some time, safely: its rows with their clocks.
 pub(crate) type Snapshot = BTreeMap<Row, VectorClock>;
@@ -59,29 +60,22 @@ impl World {
             return;
         };
         let state = &declared.state;
-        let spare = |owners: &[NodeId]| owners.len() - usize::from(quorum_of(state, owners).w());
-        let needed =
-            |owners: &[NodeId]| (spare(owners) + usize::from(machine.lacks_data)).min(owners.len() - 1);
         let wrong = state.answered_by(machine.me.node).find(|&partition| {
-            let sources = |owners: &[NodeId]| {
-                let caught_up = |(other, snapshot): &&(usize, Snapshot)| {
-                    owners.contains(&self.machine(*other).me.node)
-                        && self.holds_all_of(position, partition, snapshot)
-                };
-                machine.held_by_others.iter().filter(caught_up).count()
+            let held = machine
+                .held_by_others
+                .iter()
+                .filter(|(_, held)| self.holds_all_of(position, partition, held));
+            let sources: Vec<NodeId> = held.map(|(other, _)| self.machine(*other).me.node).collect();
+            let owners = |nodes| Owners { nodes, w: quorum_of(state, nodes).w().into() };
+            let claim = Claim {
+                node: machine.me.node,
+                lost_data: machine.lacks_data,
+                sources: &sources,
+                at_start: owners(machine.ring_at_start.as_ref().unwrap_or(&state.ring).owners(partition)),
+                in_ring: owners(state.ring.owners(partition)),
+                readers: owners(state.placed(partition).readers()),
             };
-            let is_enough =
-                |owners: &[NodeId]| owners.contains(&machine.me.node) && sources(owners) >= needed(owners);
-            // A partition that it has gained since its start comes from N-W+1 old owners (rule P14).
-            let old = machine.ring_at_start.as_ref().map(|ring| ring.owners(partition));
-            if old.is_some_and(|old| sources(old) > spare(old)) {
-                return false;
-            }
-            // It may have been compared before the partition was handed over. Until that is done, writes need W of the old owners too.
-            // The move may even have ended while the node was catching up in other partitions.
-            let mut rings = machine.ring_at_start.iter().chain([&state.ring]);
-            !is_enough(state.placed(partition).readers())
-                && !rings.any(|ring| is_enough(ring.owners(partition)))
+            !claim.is_true()
         });
         if let Some(partition) = wrong.filter(|_| !self.was_damaged && self.cut_rows.is_empty()) {
             let what = format!(

@@ -6,11 +6,12 @@ use dynamo_core::node::Node;
 use shared::id::Boot;
 use shared::wire::cluster::Program;
 use shared::wire::look::Look;
-use shared::wire::protocol::{Protocol, encode_for};
+use shared::wire::protocol::encode_for;
 
 use super::{AddressBook, POLL, POLL_US, World};
 use crate::disk::Stop;
-use crate::event::Local;
+use crate::event::{Event, Local};
+use crate::links::Pair;
 use crate::mutant::{self, Mutant};
 
 impl World {
@@ -20,7 +21,7 @@ impl World {
             return;
         }
         self.write_down_others(position);
-        if self.setup.mixes_releases {
+        if self.setup.mixes_releases() {
             self.install(position);
         }
         let drawn = self.rng.draw_seed();
@@ -56,16 +57,19 @@ impl World {
         self.look_at_links();
     }
 
-    /// Gives a machine the newest release, or the first one, as long as it can open its disk and nobody has said that all stay with the
+    /// Gives a machine the newest release, or the older one, as long as it can open its disk and nobody has said that all stay with the
     /// newest.
     fn install(&mut self, position: usize) {
         let goes_back = !self.is_upgraded && self.rng.chance(300);
         let kept = self.machine(position).disk.kept.as_ref();
-        let can_open = kept.is_none_or(|kept| encode_for(Protocol::FIRST, kept).is_ok());
-        let program = if goes_back && can_open { Program::first() } else { Program::this() };
+        let speaks = self.setup.protocol;
+        let older = Program { version: format!("0.{}.0", speaks.number()), speaks };
+        let can_open = kept.is_none_or(|kept| encode_for(speaks, kept).is_ok());
+        let program = if goes_back && can_open { older } else { Program::this() };
         let before = std::mem::replace(&mut self.machine_mut(position).me.program, program);
         if before != self.machine(position).me.program {
             self.sometimes.count("release exchanged");
+            self.sometimes.add("release with consensus exchanged", (!self.setup.predates_consensus()).into());
         }
     }
 
@@ -95,6 +99,15 @@ impl World {
         self.look_at_links();
     }
 
+    /// Stops a machine's node and closes its connections, so that its peers need no timeout to notice.
+    pub(crate) fn shut_down(&mut self, position: usize) {
+        self.was_disturbed = true;
+        self.stop(position, Stop::Killed);
+        for peer in (0..self.machines.len()).filter(|&peer| peer != position) {
+            self.queue.push(self.now_us + self.setup.delay_max_us + 1, Event::Fall(Pair::of(position, peer)));
+        }
+    }
+
     /// Empties the disk of a machine whose node does not run. It will start as if it had never been.
     pub fn wipe(&mut self, position: usize) {
         let answers = {
@@ -120,7 +133,7 @@ impl World {
     ///
     /// Where the ring or addresses change, its files were copied one by one, which a store notices when it is opened. Elsewhere the whole disk is
     /// brought back to an earlier state, and only others can tell: votes that were given since would be given anew, and two versions of
-    /// one number be decided, if nobody who knows is in reach (seeds 41274 and 73000963; see `shared/docs/contributing.md`).
+    /// one number be decided, if nobody who knows is in reach (see `shared/docs/contributing.md`).
     pub fn restore(&mut self, position: usize) {
         let Some((copy, boot)) = self.machine_mut(position).copy.take() else { return };
         let is_known = self.setup.spares > 0 || self.setup.learns_addresses;

@@ -6,6 +6,7 @@
 mod addressing;
 mod comparing;
 mod exemptions;
+mod expiry;
 mod hearsay;
 mod joins;
 mod ledger;
@@ -137,6 +138,7 @@ pub struct World {
     /// The latest states of each row that has had a typed part.
     typed_states: BTreeMap<Row, VecDeque<Arc<Record>>>,
     pub(crate) exemptions: exemptions::Exemptions,
+    expiries: expiry::Expiries,
     /// Rows whose clocks were ever cut short: who has seen what of them cannot be told from clocks any more.
     pub cut_rows: BTreeSet<Row>,
     /// Rows that ever forgot the id of a replaced request.
@@ -219,6 +221,7 @@ impl World {
             ledger: BTreeMap::new(),
             typed_states: BTreeMap::new(),
             exemptions: exemptions::Exemptions::default(),
+            expiries: expiry::Expiries::default(),
             cut_rows: BTreeSet::new(),
             forgetful_rows: BTreeSet::new(),
             rerouted: BTreeSet::new(),

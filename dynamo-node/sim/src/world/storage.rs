@@ -103,6 +103,7 @@ impl World {
                 }
                 match (&outcome, reaped) {
                     (Some(Outcome::Lane(Effected { removed: true, record, .. })), Some((row, before))) => {
+                        self.note_owners_at_purge(position, &row);
                         self.reaped(row, &before, record.as_deref());
                     }
                     (Some(Outcome::QuarantineProgress(put)), _) => self.quarantine(position, *put),

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use shared::wire::update::{Expiry, Operation};
+use shared::wire::client::Sibling;
+use shared::wire::update::{Expiry, Operation, Version};
 
 use super::model::{Call, Model};
 use super::{Check, Finding, Limits, until};
@@ -18,16 +19,25 @@ pub(super) fn check_sequential(entries: &[Entry], limits: &Limits, sometimes: &m
     let ttl_us = entries.iter().find(|entry| sets_ttl(entry)).map_or(u64::MAX, |entry| entry.began_us);
     let entries = until(entries, unknown_us.min(limits.data_lost_us).min(ttl_us.max(limits.clock_jumped_us)));
     sometimes.add("typed request checked against the reference model", answered(&entries));
-    search(&entries, limits, Check::Reference)
+    search(&entries, limits.clock_jumped_us, 0, Check::Reference)
 }
 
 pub(super) fn check_linearizable(entries: &[Entry], limits: &Limits, sometimes: &mut Sometimes) -> Finding {
     sometimes.add("typed request checked for linearizability", answered(entries));
-    search(entries, limits, Check::Linearizable)
+    search(entries, limits.clock_jumped_us, 0, Check::Linearizable)
 }
 
-fn answered(entries: &[Entry]) -> u64 {
+pub(super) fn answered(entries: &[Entry]) -> u64 {
     entries.iter().filter(|entry| entry.is_acknowledged()).count() as u64
+}
+
+/// What a get has shown of the version that a compare-and-swap requires.
+fn expected<'a>(entry: &Entry, entries: &'a [Entry]) -> Option<&'a [Sibling]> {
+    let Command::Update { version: Some(version), .. } = entry.command else { return None };
+    if version.is_absent() {
+        return Some(&[]);
+    }
+    Some(&entries.iter().filter_map(Entry::got).find(|got| Version::of(got) == version)?.siblings)
 }
 
 fn sets_ttl(entry: &Entry) -> bool {
@@ -45,7 +55,8 @@ fn sets_ttl(entry: &Entry) -> bool {
     }
 }
 
-fn search(entries: &[Entry], limits: &Limits, check: Check) -> Finding {
+/// Until the first jump, each clock is off by `skew_ms` at most.
+pub(super) fn search(entries: &[Entry], clock_jumped_us: u64, skew_ms: u64, check: Check) -> Finding {
     let matters = |(_, entry): &(usize, &Entry)| entry.is_acknowledged() || entry.is_unknown_write();
     let requests: Vec<(usize, &Entry)> = entries.iter().enumerate().filter(matters).collect();
     // Each order is the set of requests that it has placed, as bits, and the state after them.
@@ -56,7 +67,12 @@ fn search(entries: &[Entry], limits: &Limits, check: Check) -> Finding {
         let answered = open().filter(|(_, entry)| !matches!(entry.response, Response::Unknown));
         let (position, due) = answered.min_by_key(|(_, entry)| entry.ended_us)?;
         for (position, entry) in open().filter(|(_, entry)| entry.began_us <= due.ended_us) {
-            let call = Call { entry, has_true_time: entry.ended_us <= limits.clock_jumped_us };
+            let call = Call {
+                entry,
+                has_true_time: entry.ended_us <= clock_jumped_us,
+                skew_ms,
+                expected: expected(entry, entries),
+            };
             let next = state.after(call).into_iter().map(|state| (placed | 1 << position, state));
             orders.extend(next.filter(|order| visited.insert(order.clone())));
         }

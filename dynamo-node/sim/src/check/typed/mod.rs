@@ -3,6 +3,7 @@
 mod exact;
 mod merged;
 mod model;
+mod races;
 mod step;
 
 use std::collections::BTreeMap;
@@ -14,6 +15,8 @@ use crate::clock::EPOCH_MS;
 use crate::sometimes::Sometimes;
 use crate::typed::element::backup;
 use crate::typed::{Command, Entry, KeyHistory, Response, Usage};
+
+pub(crate) use races::check_races;
 
 /// The events of a run that limit the guarantees. Times are in microseconds.
 #[derive(Debug)]

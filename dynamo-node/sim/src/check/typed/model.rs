@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use shared::key::Value;
+use shared::wire::client::Sibling;
 use shared::wire::types::{Collection, DataType};
-use shared::wire::update::{Contents, Expiry, Operation, OperationError, Output, TtlCondition};
+use shared::wire::update::{Contents, Expiry, Operation, OperationError, Output, SetCondition, TtlCondition};
 
 use super::Deadline;
 use crate::typed::{Command, Entry, Response};
@@ -30,12 +31,19 @@ pub(super) struct Model {
 pub(super) struct Call<'a> {
     pub(super) entry: &'a Entry,
     pub(super) has_true_time: bool,
+    /// How far off they were then, at most.
+    pub(super) skew_ms: u64,
+    /// What the key must hold for a compare-and-swap to apply.
+    pub(super) expected: Option<&'a [Sibling]>,
 }
 
 impl Call<'_> {
     fn deadline(self, ttl_ms: u64) -> Deadline {
         let any = Deadline { earliest_ms: 0, latest_ms: u64::MAX };
-        if self.has_true_time { Deadline::of(self.entry, ttl_ms) } else { any }
+        let Deadline { earliest_ms, latest_ms } = Deadline::of(self.entry, ttl_ms);
+        let skewed =
+            Deadline { earliest_ms: earliest_ms - self.skew_ms, latest_ms: latest_ms + self.skew_ms };
+        if self.has_true_time { skewed } else { any }
     }
 
     fn expiry(self, expiry: Expiry) -> Option<Deadline> {
@@ -46,7 +54,7 @@ impl Call<'_> {
 impl Model {
     /// The states that a request can leave behind, given its response. None if it cannot have run in this state.
     pub(super) fn after(&self, call: Call<'_>) -> Vec<Self> {
-        let Call { entry, has_true_time } = call;
+        let Call { entry, has_true_time, expected, .. } = call;
         let has_expired = self.deadline.is_some_and(|at| has_true_time && at.has_passed(entry.began_us));
         let may_expire = self.deadline.is_some_and(|at| !has_true_time || at.may_have_passed(entry.ended_us));
         let before = [(!has_expired).then(|| self.clone()), may_expire.then(Self::default)];
@@ -61,6 +69,7 @@ impl Model {
                 states = vec![Self { data: value.clone().map(Data::Text), deadline }];
             }
             (Command::Update { operations, .. }, response) => {
+                states.retain(|state| expected.is_none_or(|siblings| state.shows(&Contents::of(siblings))));
                 for (position, operation) in operations.iter().enumerate() {
                     let reply =
                         if let Response::Updated(results) = response { results.get(position) } else { None };
@@ -121,11 +130,40 @@ impl Model {
             Operation::Put(value, expiry) => self.replace(Data::Text(value.clone()), call.expiry(*expiry)),
             Operation::Replace(collection, expiry) => self.replace(data_of(collection), call.expiry(*expiry)),
             Operation::Expire(expiry, condition) => {
-                let applies = exists && (*condition == TtlCondition::Always || self.deadline.is_none());
+                let applies = exists
+                    && match condition {
+                        TtlCondition::HasNoTtl => self.deadline.is_none(),
+                        TtlCondition::HasTtl => self.deadline.is_some(),
+                        _ => true,
+                    };
                 if applies {
                     self.deadline = call.expiry(*expiry);
                 }
                 Output::Flag(applies)
+            }
+            Operation::Set { value, expiry, condition, returns_old } => {
+                let old = returns_old.then(|| edit(&mut self.data, &Operation::Get)).transpose()?;
+                let applies = match condition {
+                    SetCondition::Absent => !exists,
+                    SetCondition::Present => exists,
+                    _ => true,
+                };
+                if applies {
+                    self.replace(
+                        Data::Text(value.clone()),
+                        expiry.map_or(self.deadline, |expiry| call.expiry(expiry)),
+                    );
+                }
+                old.unwrap_or(Output::Flag(applies))
+            }
+            Operation::GetAndExpire(expiry) => {
+                let old = edit(&mut self.data, &Operation::Get)?;
+                if *operation == Operation::TAKE {
+                    *self = Self::default();
+                } else if exists {
+                    self.deadline = call.expiry(*expiry);
+                }
+                old
             }
             _ => edit(&mut self.data, operation)?,
         };
@@ -160,7 +198,10 @@ fn edit(data: &mut Option<Data>, operation: &Operation) -> Reply {
     };
     Ok(match (operation, data.get_or_insert(empty)) {
         (Operation::Get, Data::Text(text)) => Output::Value(text.clone()),
-        (Operation::Append(_), Data::Text(text)) => count(text.len()),
+        (Operation::Append(part), Data::Text(text)) => {
+            *text = [text.as_bytes(), part.as_bytes()].concat().into();
+            count(text.len())
+        }
         (Operation::Increment(by), Data::Text(text)) => increment(text, *by)?,
         (Operation::Members | Operation::PopMembers { .. }, Data::Set(members)) => {
             Output::Members(members.iter().cloned().collect())

@@ -1,0 +1,45 @@
+//! What happens to a healthy cluster while clients race.
+
+use crate::rng::Rng;
+
+/// A planned operation. Where it needs a member, it usually takes the coordinator of a raced key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Maintenance {
+    /// A node is drained, and the drain is undone.
+    Drain,
+    /// A node is drained, stopped and started again.
+    Restart,
+    /// A spare node joins.
+    Join,
+    /// A member leaves.
+    Decommission,
+    /// The clients pause until tombstones are being purged.
+    Purge,
+    /// The bucket is made linearizable.
+    Convert,
+}
+
+/// The parameters of a run with races.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Profile {
+    /// The operations, in order.
+    pub maintenance: Vec<Maintenance>,
+    /// How many keys are raced at a time.
+    pub keys: usize,
+    /// How far each wall clock may be off, in milliseconds.
+    pub skew_ms: u64,
+}
+
+impl Profile {
+    /// A run with so many operations.
+    pub fn draw(operations: u64, rng: &mut Rng) -> Self {
+        use Maintenance::{Convert, Decommission, Drain, Join, Purge, Restart};
+        let kinds =
+            [Drain, Drain, Restart, Restart, Restart, Join, Join, Decommission, Decommission, Purge, Convert];
+        Self {
+            maintenance: (0..operations).map(|_| rng.pick(&kinds)).collect(),
+            keys: rng.pick(&[1, 2, 3]),
+            skew_ms: rng.pick(&[0, 0, 5, 400, 20_000]),
+        }
+    }
+}

@@ -1,0 +1,184 @@
+//! Runs planned maintenance as the manual describes it while clients race, and checks the order of their writes.
+
+use dynamo_core::effect::Reply;
+use dynamo_core::ids::CallId;
+use dynamo_core::input::Input;
+use shared::wire::admin::{Admin, Commit};
+use shared::wire::look::{Look, NodeStatus, Seen};
+use shared::wire::plan::{Author, Change};
+
+use super::Run;
+use super::conditional::make_linearizable;
+use crate::check::typed::check_races;
+use crate::check::{Check, Violation};
+use crate::races::{Clients, Maintenance, Profile};
+use crate::setup::LWW;
+
+/// How long one step of an operation may take, in microseconds.
+const TIMEOUT_US: u64 = 30_000_000;
+
+const POLL_US: u64 = 10_000;
+
+impl Run {
+    pub(super) fn play_races(&mut self, profile: &Profile) -> Result<(), Violation> {
+        for machine in 0..self.world.machines.len() {
+            let drawn_ms = self.world.rng.between(0, 2 * profile.skew_ms);
+            self.world.jump_clock(machine, drawn_ms.cast_signed() - profile.skew_ms.cast_signed());
+            self.world.start(machine);
+        }
+        self.pause(3_000_000)?;
+        self.races = Clients::new(&mut self.world, profile);
+        self.race_for(300_000)?;
+        for &operation in &profile.maintenance {
+            self.world.trace.line(self.world.now_us, None, || format!("begins: {operation:?}"));
+            self.maintain(operation)?;
+            self.race_for(150_000)?;
+        }
+        self.races.pause();
+        self.await_that("the races end", |run| Ok(run.races.is_idle()))?;
+        self.converge()?;
+        self.races.read_all(&mut self.world);
+        self.await_that("all keys are read", |run| Ok(run.races.is_idle()))?;
+        let sometimes = &mut self.world.sometimes;
+        self.violations
+            .extend(self.races.keys.iter().find_map(|key| check_races(key, profile.skew_ms, sometimes)));
+        Ok(())
+    }
+
+    fn race_for(&mut self, longest_us: u64) -> Result<(), Violation> {
+        self.races.resume(&mut self.world);
+        let for_us = self.world.rng.between(longest_us / 5, longest_us);
+        self.pause(for_us)
+    }
+
+    fn maintain(&mut self, operation: Maintenance) -> Result<(), Violation> {
+        let (target, world) = (self.target(), &self.world);
+        let state = world.in_force();
+        let mut nodes = world.machines.iter().map(|machine| &machine.me);
+        let spare =
+            nodes.find(|me| !state.members.contains_key(&me.node) && !state.left.contains_key(&me.node));
+        let done = match (operation, spare) {
+            (Maintenance::Drain, _) => {
+                self.administer(target, Admin::Drain { drain: true })?;
+                let longest_us = self.world.rng.pick(&[5_000, 300_000]);
+                self.race_for(longest_us)?;
+                self.administer(target, Admin::Drain { drain: false })?;
+                "raced through a drain"
+            }
+            (Maintenance::Restart, _) => {
+                self.restart_gracefully(target)?;
+                "raced through a restart"
+            }
+            (Maintenance::Join, Some(spare)) => {
+                self.change_ring(Change::Join { node: spare.name.clone(), weight: 2, zone: None })?;
+                "raced through a join"
+            }
+            (Maintenance::Decommission, _) if state.members.len() > usize::from(state.quorum.n()) => {
+                self.change_ring(Change::Leave { node: world.machine(target).me.name.clone() })?;
+                "raced through a decommission"
+            }
+            (Maintenance::Convert, _) if !state.is_linearizable(LWW) => {
+                self.request(target, |call, author| Input::Command(call, author, make_linearizable("lww")))?;
+                "raced through a conversion"
+            }
+            _ => {
+                self.races.pause();
+                let config = &self.options.setup.config;
+                let pause_ms = config.reap_after_ms + self.world.rng.below(3 * config.reap_interval_ms);
+                return self.pause(pause_ms * 1_000);
+            }
+        };
+        self.world.sometimes.count(done);
+        Ok(())
+    }
+
+    /// An owner of a raced key, usually the first.
+    fn target(&mut self) -> usize {
+        let world = &mut self.world;
+        let (partition, rank) =
+            (world.rng.pick(&self.races.partitions()), world.rng.pick(&[0, 0, 0, 0, 1, 2]));
+        let owner = world.in_force().ring.owners(partition).get(rank);
+        owner.and_then(|&owner| world.position_of(owner)).expect("three owners")
+    }
+
+    fn restart_gracefully(&mut self, machine: usize) -> Result<(), Violation> {
+        self.administer(machine, Admin::Drain { drain: true })?;
+        self.races.closed = Some(machine);
+        self.await_status("the drain ends", machine, |status| {
+            status.drain.is_some_and(|drain| drain.is_drained())
+        })?;
+        self.race_for(60_000)?;
+        self.await_that("the drained node answers its clients", |run| Ok(!run.races.uses(machine)))?;
+        self.world.shut_down(machine);
+        self.race_for(100_000)?;
+        // Its peers may or may not have declared it down by the time it returns.
+        self.races.pause();
+        let away_us = self.world.rng.pick(&[1, 1_500_000, 6_000_000]);
+        self.pause(away_us)?;
+        self.race_for(50_000)?;
+        self.world.start(machine);
+        self.await_status("the restarted node is ready", machine, |status| {
+            status.partitions_compared == status.partitions_owned
+        })?;
+        self.races.closed = None;
+        Ok(())
+    }
+
+    fn change_ring(&mut self, change: Change) -> Result<(), Violation> {
+        let member = self.target();
+        self.administer(member, Admin::Stage { changes: vec![change] })?;
+        let plan = match self
+            .call(member, TIMEOUT_US, |call| Input::Look(call, Look::Plan { changes: Vec::new() }))?
+        {
+            Some(Reply::Look(Ok(Seen::Plan(plan)))) => plan.id,
+            other => return Err(self.violation(Check::Service, format!("no plan: {other:?}"))),
+        };
+        self.administer(member, Admin::Commit(Commit { plan, insist: true, without_majority: None }))?;
+        self.await_that("the ring change ends", |run| {
+            Ok(run.world.in_force().transition.is_none() && run.world.member_that_is_behind().is_none())
+        })
+    }
+
+    fn administer(&mut self, machine: usize, admin: Admin) -> Result<(), Violation> {
+        self.request(machine, |call, author| Input::Admin(call, author, admin))
+    }
+
+    fn request(
+        &mut self,
+        machine: usize,
+        input: impl FnOnce(CallId, Author) -> Input,
+    ) -> Result<(), Violation> {
+        let author = Author { name: "admin".to_owned(), serial: "01".to_owned() };
+        match self.call(machine, TIMEOUT_US, |call| input(call, author))? {
+            Some(Reply::Admin(Ok(_))) => Ok(()),
+            other => Err(self.violation(Check::Service, format!("an admin request got {other:?}"))),
+        }
+    }
+
+    fn await_status(
+        &mut self,
+        what: &str,
+        machine: usize,
+        holds: fn(&NodeStatus) -> bool,
+    ) -> Result<(), Violation> {
+        self.await_that(what, |run| {
+            let reply = run.call(machine, TIMEOUT_US, |call| Input::Look(call, Look::Status))?;
+            Ok(matches!(reply, Some(Reply::Look(Ok(Seen::Status(status)))) if holds(&status)))
+        })
+    }
+
+    fn await_that(
+        &mut self,
+        what: &str,
+        holds: impl Fn(&mut Self) -> Result<bool, Violation>,
+    ) -> Result<(), Violation> {
+        let until_us = self.world.now_us + TIMEOUT_US;
+        while !holds(self)? {
+            if self.world.now_us > until_us {
+                return Err(self.violation(Check::Service, format!("timed out waiting until {what}")));
+            }
+            self.pause(POLL_US)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,112 @@
+//! Bugs in the coordination of requests.
+
+use dynamo_core::gateway::{Command, Condition, Expiry};
+use dynamo_core::message::Body;
+use dynamo_sim::Cluster;
+use dynamo_sim::clock::EPOCH_MS;
+use dynamo_sim::mutant::Mutant;
+use dynamo_sim::setup::{LWW, SIBLINGS, Setup};
+use dynamo_sim::story::{Wish, values};
+use shared::id::RequestId;
+use shared::map::ConflictPolicy;
+use shared::wire::Protocol;
+use shared::wire::admin::Admin;
+use shared::wire::rpc::{Answer, Stamping, Verb};
+use shared::wire::scan::Scan;
+
+use super::{KEY, is_replication, owners, release_all, sound_and_flawed};
+
+/// A reader's context covers a first round that lost in its merge. Its EXPIRE must not mark that write as replaced.
+#[test]
+fn a_write_that_no_reader_was_shown_gets_its_second_round() {
+    let script = |mutant| {
+        // Under protocol 3 every owner coordinates its own puts, as it does across sites under later ones.
+        let mut t = Cluster::with_mutant(Setup { protocol: Protocol::numbered(3), ..Setup::of(3) }, mutant);
+        t.bucket = LWW;
+        let ([stale, current, _], now_us) = (owners(&t), (EPOCH_MS + t.now_ms()) * 1_000);
+        let set = |t: &mut Cluster, node, value, id, stamping| {
+            let wish = Wish { id: Some(RequestId(id)), stamping, ..Wish::default() };
+            let call = t.node(node).begin_write(KEY, Some(value), wish);
+            t.answer(call).unwrap()
+        };
+        t.hold(move |_, to, body| to == stale && is_replication(body));
+        set(&mut t, current, "old", 1, Stamping::At(now_us + 500_000));
+        let Answer::Outranked(rank) = set(&mut t, stale, "new", 2, Stamping::At(now_us)) else {
+            panic!("the first round is not outranked")
+        };
+
+        let got = t.node(current).read(KEY, &Wish { r: Some(3), ..Wish::default() }).unwrap();
+        assert_eq!(values(&got), ["old"]);
+        let expire = Command::Expire(Expiry::Never, Condition::Always);
+        let expire = expire.decide(Some(&got), ConflictPolicy::Lww, now_us).unwrap().unwrap();
+        let wish = Wish { context: expire.context, stamping: expire.stamping, ..Wish::default() };
+        t.node(stale).write(KEY, Some("old"), wish).unwrap();
+
+        assert!(matches!(set(&mut t, stale, "new", 2, Stamping::Above(rank)), Answer::Written(_)));
+        release_all(&mut t);
+        t.settle();
+        t.node(current).get(KEY)
+    };
+    assert_eq!(script(None), ["new"]);
+    assert_eq!(script(Some(Mutant::SupersedesUnshown)), ["old"]);
+}
+
+/// The coordinator's copy is corrupted and repaired before the put has reached another owner.
+#[test]
+fn a_put_does_not_count_a_copy_that_was_repaired_without_it() {
+    let is_acknowledged_with_one_copy = |t: &mut Cluster| {
+        let [coordinator, second, _] = owners(t);
+        t.node(coordinator).put(KEY, "milk");
+        t.settle();
+        t.hold(|_, _, body| is_replication(body));
+        let put = t.node(coordinator).begin_write(KEY, Some("eggs"), Wish::default());
+        t.pass(20);
+        t.node(coordinator).damage(KEY);
+        t.node(coordinator).get(KEY);
+        t.pass(20);
+        assert_eq!(t.node(coordinator).holds(KEY), ["milk"]);
+        t.hold(move |_, to, body| is_replication(body) && (to != second || matches!(body, Body::Compare(_))));
+        t.answer(put).is_ok()
+    };
+    let results =
+        sound_and_flawed(Setup::of(3), |flaws| flaws.counts_lost_copy = true, is_acknowledged_with_one_copy);
+    assert_eq!(results, [false, true]);
+}
+
+#[test]
+fn a_drained_owner_coordinates_when_the_others_are_full() {
+    let is_writable = |t: &mut Cluster, bucket| {
+        t.bucket = bucket;
+        let [first, second, full] = owners(t);
+        for node in [first, second] {
+            t.admin(node, Admin::Drain { drain: true }).unwrap();
+        }
+        t.pass(1_000);
+        t.world.machine_mut(full - 1).disk.is_full = true;
+        t.node(first).write(KEY, Some("milk"), Wish::default()).is_ok()
+    };
+    let results = sound_and_flawed(
+        Setup::of(3),
+        |flaws| flaws.drained_never_coordinates = true,
+        |t| is_writable(t, SIBLINGS),
+    );
+    assert_eq!(results, [true, false]);
+    assert!(is_writable(&mut Cluster::of(3), LWW));
+}
+
+#[test]
+fn a_corrupt_tombstone_is_not_listed() {
+    let is_listed = |t: &mut Cluster| {
+        t.node(1).write(KEY, None, Wish { w: Some(3), ..Wish::default() }).unwrap();
+        t.split(&[1]);
+        t.pass(3_000);
+        t.node(1).damage(KEY);
+        let mut scan = Scan::new(t.bucket);
+        scan.r = Some(1);
+        matches!(t.node(1).request(None, Verb::Scan(scan)), Ok(Answer::Scanned(page)) if !page.keys.is_empty())
+    };
+    assert_eq!(
+        sound_and_flawed(Setup::of(3), |flaws| flaws.lists_corrupt_rows = true, is_listed),
+        [false, true]
+    );
+}
