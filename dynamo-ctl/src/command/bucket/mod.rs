@@ -1,5 +1,6 @@
 //! The `bucket` commands.
 
+mod convert;
 mod delete;
 mod largest;
 mod list;

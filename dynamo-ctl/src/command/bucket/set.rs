@@ -5,6 +5,7 @@ use shared::map::{Bucket, ConflictPolicy};
 use shared::wire::admin::{BucketExpects, BucketPatch, Done};
 use shared::wire::options::{BucketOptions, BucketOptionsPatch};
 
+use crate::command::bucket::convert;
 use crate::command::bucket::setting::{Settings, check, patched};
 use crate::command::place::unknown_bucket;
 use crate::form::bucket::BucketForm;
@@ -65,6 +66,9 @@ impl Verb for BucketSet {
         let is = patched(&was, &patch);
         let old_options = self.current_options(&members, before.map(|(id, _)| id)).await?;
         let new_options = options.apply(old_options);
+        if let Some((id, bucket)) = before.filter(|_| new_options.linearizable && !old_options.linearizable) {
+            convert::check(app, &members, id, bucket).await?;
+        }
         let mut change = BucketChange {
             dry_run: self.dry_run,
             created: before.is_none(),
@@ -92,7 +96,7 @@ impl Verb for BucketSet {
 }
 
 impl BucketSet {
-    /// The bucket's options, after checking that they can be changed as requested.
+    /// The bucket's options, after checking that the cluster supports changing them.
     async fn current_options(
         &self,
         members: &Members,
@@ -106,13 +110,7 @@ impl BucketSet {
             members.require_bucket_options()?;
             members.bucket_options().await?
         };
-        let current = id.and_then(|id| all.get(&id).copied()).unwrap_or_default();
-        if id.is_some() && patch.apply(current).linearizable != current.linearizable {
-            let error = format!("existing bucket {} cannot become linearizable", self.bucket);
-            return Err(Problem::new(Exit::Refused, "refused", error)
-                .try_this("create a new bucket with --linearizable, and import the data"));
-        }
-        Ok(current)
+        Ok(id.and_then(|id| all.get(&id).copied()).unwrap_or_default())
     }
 
     fn expects(&self) -> BucketExpects {

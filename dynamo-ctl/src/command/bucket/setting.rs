@@ -65,8 +65,8 @@ pub(super) struct Settings {
     /// Soft limit on the number of keys, or `none`.
     #[arg(long, value_name = "COUNT", value_parser = quota_keys, allow_negative_numbers = true)]
     quota_keys: Option<Override<u64>>,
-    /// Make every read and write of a key linearizable; each needs a majority of the key's replicas. Can be
-    /// chosen only when the bucket is created.
+    /// Make every read and write of a key linearizable; each needs a majority of the key's replicas. An existing
+    /// last-writer-wins bucket is converted in place, if all nodes are up and hold no hints. This cannot be undone.
     #[arg(long, conflicts_with_all = ["r", "w", "sloppy", "durability", "conflicts"])]
     linearizable: bool,
 }

@@ -2,6 +2,7 @@
 
 mod backup;
 mod commands;
+mod convert;
 mod import;
 mod manual;
 mod others;
