@@ -73,7 +73,7 @@ pub struct Config {
     /// How long the node keeps serving after SIGTERM or SIGINT, while it fails its readiness check and
     /// directs clients to other nodes. At most 20 seconds.
     ///
-    /// Default 0: the node only finishes the requests in flight.
+    /// Default 0: the node only hands its keys over and finishes the requests in flight.
     #[serde(default)]
     pub drain_ms: u64,
     /// The node's certificate and trusted CAs.
