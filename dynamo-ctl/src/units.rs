@@ -51,6 +51,11 @@ pub fn duration_for_people(ms: u64) -> String {
     }
 }
 
+/// A configured duration, without dropping its milliseconds.
+pub fn setting_for_people(ms: u64) -> String {
+    if ms.is_multiple_of(1000) { duration_for_people(ms) } else { format!("{ms}ms") }
+}
+
 /// Thousandths of a whole, for people.
 pub fn percent(permille: u64) -> String {
     format!("{}.{}%", permille / 10, permille % 10)

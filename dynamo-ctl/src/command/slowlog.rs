@@ -82,7 +82,7 @@ impl Verb for SlowLog {
         rows.drain(..left_out);
         let threshold_us = pages.iter().map(|page| page.threshold_us).min().unwrap_or(0);
         if rows.is_empty() {
-            let threshold = duration_for_people(threshold_us / 1_000);
+            let threshold = units::setting_for_people(threshold_us / 1_000);
             app.output.note(&format!("no matching slow requests; the threshold is {threshold}"));
         }
         if self.follow {

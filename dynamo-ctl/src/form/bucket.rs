@@ -9,7 +9,7 @@ use shared::wire::usage::UsageReport;
 
 use crate::output::{Cell, Column, Item, cell, or_dash};
 use crate::text::{aligned, becomes, variant_name};
-use crate::units::{bytes_for_people, count, duration_for_people};
+use crate::units::{bytes_for_people, count, setting_for_people};
 
 /// Where a setting comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -230,10 +230,7 @@ fn strictness(strict: bool) -> &'static str {
 }
 
 fn time_to_live(ms: Option<u64>) -> String {
-    ms.map_or_else(
-        || "none".to_owned(),
-        |ms| if ms < 1000 { format!("{ms}ms") } else { duration_for_people(ms) },
-    )
+    ms.map_or_else(|| "none".to_owned(), setting_for_people)
 }
 
 impl Item for BucketForm {

@@ -187,7 +187,7 @@ fn for_people(bucket: &Bucket) -> String {
         bucket.durability.map(|durability| durability.to_string()),
         (bucket.conflict_policy == ConflictPolicy::Lww).then(|| "last writer wins".to_owned()),
         bucket.value_bytes_max.map(|bytes| format!("values up to {}", bytes_for_people(bytes))),
-        bucket.time_to_live_ms.map(|ms| format!("TTL {}", duration_for_people(ms))),
+        bucket.time_to_live_ms.map(|ms| format!("TTL {}", units::setting_for_people(ms))),
         bucket.siblings_max.map(|siblings| format!("up to {siblings} siblings")),
     ];
     let own: Vec<String> = own.into_iter().flatten().collect();

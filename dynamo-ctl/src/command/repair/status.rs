@@ -67,7 +67,7 @@ fn document(
     let held_up = held_up(items.iter().map(|form| &form.reaping));
     let mut lines = Vec::new();
     if let Some(interval_ms) = items.iter().map(|form| form.interval_ms).max() {
-        let every = duration_for_people(interval_ms);
+        let every = units::setting_for_people(interval_ms);
         lines.push(format!("anti-entropy repair runs every {every}"));
     }
     lines.extend(held_up.iter().map(|line| format!("! {line}")));
