@@ -5,6 +5,7 @@
 
 mod colour;
 mod column;
+mod csv;
 mod document;
 mod fit;
 mod format;
@@ -72,7 +73,7 @@ impl Output {
             frame: None,
             colour: is_coloured(colour, is_terminal, |name| std::env::var(name).ok()),
             verbose,
-            out: Box::new(io::BufWriter::new(io::stdout())),
+            out: Box::new(crate::stdio::WholeRecords::new(io::stdout())),
             err: Box::new(io::stderr()),
         }
     }

@@ -13,7 +13,7 @@ pub enum Format {
     Json,
     /// One JSON object per line.
     Jsonl,
-    /// Comma-separated values, with a header.
+    /// Comma-separated values, with a header. New columns are added at the end.
     Csv,
     /// Names only, one per line.
     Name,

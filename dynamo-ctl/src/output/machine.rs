@@ -8,6 +8,7 @@ use serde::ser::{Error, SerializeMap, SerializeSeq};
 use serde::{Serialize, Serializer};
 use serde_json::{Map, Value};
 
+use super::csv;
 use super::document::{Erased, Rows, fields_of};
 use super::shape::{Fields, Shape};
 use crate::problem::SCHEMA;
@@ -147,8 +148,7 @@ pub(super) fn each_line(
     items.rows().try_for_each(|row| write(Value::Object(named(document.items.kind(), row?))))
 }
 
-/// One row an item, the columns being the fields of its JSON: those that are wanted in their order, else all of them in
-/// the order of the alphabet; what is not a plain value stands as JSON. Without items, the header has the fields that are `known`.
+/// One row per item, with its JSON fields as columns. Without items, the header has the fields that are `known`.
 pub(super) fn each_csv_line(
     document: &Erased<'_>,
     shape: &Shape,
@@ -160,7 +160,8 @@ pub(super) fn each_csv_line(
     // A document that is all in its head has no items, and nothing to choose from.
     let items = Shaped::new(document.items, shape)?;
     let rows = || {
-        let of_items = items.rows().map(|row| io::Result::Ok(named(document.items.kind(), row?)));
+        let of_items =
+            items.rows().map(|row| io::Result::Ok(named(document.items.kind(), csv::with_plain_key(row?))));
         of_the_whole.iter().cloned().map(Ok).chain(of_items)
     };
     let mut fields = Fields::default();
@@ -172,7 +173,10 @@ pub(super) fn each_csv_line(
         }
         fields.note(&row);
     }
-    let columns = shape.fields(&fields)?;
+    let mut columns = shape.fields(&fields)?;
+    if shape.columns.is_empty() {
+        csv::sort_columns(document.kind, &mut columns);
+    }
     if columns.is_empty() {
         return Ok(());
     }
@@ -182,28 +186,11 @@ pub(super) fn each_csv_line(
         fields => fields.join(",") + "\n",
     };
     if !shape.no_headers {
-        write(line(columns.iter().map(|column| quoted(column)).collect()))?;
+        write(line(columns.iter().map(|column| csv::quoted(column)).collect()))?;
     }
     rows().try_for_each(|row| {
         let row = row?;
-        let fields = columns.iter().map(|column| row.get(column).map_or_else(String::new, csv_field));
+        let fields = columns.iter().map(|column| row.get(column).map_or_else(String::new, csv::cell));
         write(line(fields.collect()))
     })
-}
-
-fn csv_field(value: &Value) -> String {
-    match value {
-        Value::Null => String::new(),
-        Value::String(text) => quoted(text),
-        other => quoted(&other.to_string()),
-    }
-}
-
-/// RFC 4180.
-fn quoted(text: &str) -> String {
-    if text.contains([',', '"', '\n', '\r']) {
-        format!("\"{}\"", text.replace('"', "\"\""))
-    } else {
-        text.to_owned()
-    }
 }

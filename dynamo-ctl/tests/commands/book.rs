@@ -3,6 +3,8 @@
 //! A missing or retyped field fails, and `UPDATE=1` records new ones. A null field or an empty list takes its
 //! type from other samples. Values are not compared.
 
+mod columns;
+
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,6 +12,8 @@ use std::sync::{Mutex, PoisonError};
 
 use dynamo_testkit::{Lab, Output};
 use serde_json::Value;
+
+use columns::NewColumns;
 
 /// Every field of a document by its path, with its type.
 type Shape = BTreeMap<String, String>;
@@ -67,6 +71,7 @@ pub(crate) struct Book {
     path: PathBuf,
     written: BTreeMap<String, Shape>,
     seen: BTreeMap<String, Shape>,
+    columns: NewColumns,
 }
 
 /// Held while the file is read or written.
@@ -81,7 +86,12 @@ impl Book {
     fn read() -> Self {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("shapes.json");
         let text = fs::read_to_string(&path).unwrap_or_else(|_| "{}".to_owned());
-        Self { path, written: serde_json::from_str(&text).unwrap(), seen: BTreeMap::new() }
+        Self {
+            path,
+            written: serde_json::from_str(&text).unwrap(),
+            seen: BTreeMap::new(),
+            columns: NewColumns::new(),
+        }
     }
 
     /// Runs it with `-o json` and notes the shape of what it writes, under this name.
@@ -91,6 +101,7 @@ impl Book {
         let value: Value =
             serde_json::from_slice(text).unwrap_or_else(|error| panic!("{line:?}: {error}: {output:?}"));
         self.see(name, &value);
+        self.columns.see(name, &value);
         value
     }
 
@@ -124,6 +135,7 @@ impl Book {
         assert!(missed.is_empty(), "they are in the book, and nobody looked at them: {missed:?}");
         // Another test may have written its part meanwhile.
         let _only = FILE.lock().unwrap_or_else(PoisonError::into_inner);
+        self.columns.check();
         let mut all = Self::read().written;
         let mut news = Vec::new();
         for (name, seen) in self.seen {

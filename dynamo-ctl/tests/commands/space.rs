@@ -134,3 +134,27 @@ fn delete_takes_every_output_of_keys_and_changes_nothing_when_in_doubt() {
     assert_eq!(run(&lab, "delete --prefix a --yes")["deleted"], 4);
     await_usage(&lab, "default", 0, 0);
 }
+
+#[test]
+fn csv_lists_have_plain_keys_and_short_durations_keep_their_milliseconds() {
+    let lab = Lab::new();
+    let _cluster = lab.dev(&["--nodes", "1", "--partitions", "8"]);
+    for key in ["a,b", "a,b", "ff --key-encoding hex", r#"'{"base64":"/w=="}'"#] {
+        run(&lab, &format!("put {key} $RANDOM$$"));
+    }
+    let keys = |command: &str| {
+        let line = format!("dynamo-ctl {command} -o csv --columns key --no-headers | LC_ALL=C sort");
+        lab.bash(&line).text().lines().map(str::to_owned).collect::<Vec<_>>()
+    };
+    let expected =
+        [r#""a,b""#, r#""{""base64"":""/w==""}""#, r#""{""utf8"":""{\""base64\"":\""/w==\""}""}""#];
+    assert_eq!(keys("bucket largest"), expected);
+    assert_eq!(keys("conflict list"), expected[..1]);
+
+    let empty = lab.ctl(&["slowlog", "--min", "1h"]).expect_code(0);
+    assert!(empty.stderr.contains("the threshold is 100ms"), "{empty:?}");
+    run(&lab, "bucket set default --ttl 1500ms");
+    for command in ["cluster show", "bucket show default"] {
+        assert!(lab.bash(&format!("dynamo-ctl {command}")).text().contains("1500ms"), "{command}");
+    }
+}

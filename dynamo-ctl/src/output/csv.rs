@@ -1,0 +1,62 @@
+//! The order of CSV columns, and the encoding of cells.
+//!
+//! Scripts select columns by position. A document's original fields are in alphabetical order, as in release 0.3.
+//! Later ones follow in the order of `appended-columns.txt`, which the test of `shapes.json` keeps complete.
+
+use serde_json::{Map, Value};
+
+use crate::text::JsonBytes;
+
+const APPENDED: &str = include_str!("../../appended-columns.txt");
+
+/// Orders the columns of a document of this kind.
+pub(super) fn sort_columns(kind: &str, columns: &mut [String]) {
+    sort_with(APPENDED, kind, columns);
+}
+
+fn sort_with(appended: &str, kind: &str, columns: &mut [String]) {
+    let position =
+        |column: &str| appended.lines().position(|line| line.split_once(' ') == Some((kind, column)));
+    columns.sort_by_cached_key(|column| (position(column), column.clone()));
+}
+
+/// Makes the `key` of a listed row plain text, unless it is binary or would read as an encoded key.
+pub(super) fn with_plain_key(mut row: Map<String, Value>) -> Map<String, Value> {
+    if let Some(key) = row.get_mut("key")
+        && let Some(text) = key.get("utf8").and_then(Value::as_str)
+        && serde_json::from_str::<JsonBytes>(text).is_err()
+    {
+        *key = text.into();
+    }
+    row
+}
+
+/// Arrays and objects are written as JSON.
+pub(super) fn cell(value: &Value) -> String {
+    match value {
+        Value::Null => String::new(),
+        Value::String(text) => quoted(text),
+        other => quoted(&other.to_string()),
+    }
+}
+
+/// RFC 4180.
+pub(super) fn quoted(text: &str) -> String {
+    if text.contains([',', '"', '\n', '\r']) {
+        format!("\"{}\"", text.replace('"', "\"\""))
+    } else {
+        text.to_owned()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn later_columns_follow_in_the_order_of_their_addition() {
+        let mut columns = ["age", "kind", "name", "rack", "zone"].map(str::to_owned);
+        sort_with("nodes rack\ntokens name\nnodes age\n", "nodes", &mut columns);
+        assert_eq!(columns, ["kind", "name", "zone", "rack", "age"]);
+    }
+}
