@@ -29,6 +29,7 @@ impl Releases {
         let old = std::env::var_os("DYNAMO_RELEASED")
             .expect("DYNAMO_RELEASED names the directory of an earlier release");
         let (lab, old) = (Lab::new(), Some(fs::canonicalize(old).unwrap()));
+        assert!(lab.has("type curl redis-cli"));
         lab.install(old.as_deref());
         let version = lab.run("dynamo-node", &["--version"]).expect_code(0);
         let release = version.text().split_whitespace().nth(1).unwrap().to_owned();
@@ -39,6 +40,10 @@ impl Releases {
         !self.release.starts_with("0.1.")
     }
 
+    fn has_conditional_writes_and_types(&self) -> bool {
+        self.has_gateways_and_backups() && !self.release.starts_with("0.2.")
+    }
+
     #[track_caller]
     fn ctl(&self, line: &str, code: i32) -> Output {
         self.lab.ctl(&line.split(' ').collect::<Vec<_>>()).expect_code(code)
@@ -46,7 +51,11 @@ impl Releases {
 
     /// Sends a command to the Redis port of node-3.
     fn redis(&self, cluster: &Cluster, command: &str) -> String {
-        let address = cluster.gateway(3, "redis");
+        self.redis_at(cluster, 3, command)
+    }
+
+    fn redis_at(&self, cluster: &Cluster, node: usize, command: &str) -> String {
+        let address = cluster.gateway(node, "redis");
         self.lab.shell(&format!("redis-cli -u redis://{address} {command}")).text().trim().to_owned()
     }
 
@@ -111,6 +120,40 @@ impl Releases {
         assert!(self.ctl("node config node-1", 9).stderr.contains("too old"));
         assert!(self.ctl("node config node-3", 0).text().contains("core.down_after_ms"));
         assert!(self.ctl("bucket list", 0).text().contains("default"));
+    }
+
+    /// They work in every phase of an upgrade from 0.3, through the tools and nodes of both releases.
+    fn check_features_of_0_3(&self, cluster: &Cluster, phase: &str) {
+        for (tools, count) in [(self.old(), "1\n"), (None, "2\n")] {
+            self.install(tools);
+            for command in ["client list", "slowlog", "node config", "bucket largest", "token list"] {
+                self.ctl(command, 0);
+            }
+            assert_eq!(self.ctl(&format!("counter add {phase} --bucket shop"), 0).text(), count);
+            self.ctl(&format!("bucket set {phase} --linearizable"), 0);
+            let code = if tools.is_some() { 0 } else { CONDITION_FALSE };
+            self.ctl(&format!("put lock held --if-absent --bucket {phase}"), code);
+        }
+        let steps = [
+            ("SET $ 1", "OK"),
+            ("SET $ 9 NX", ""),
+            ("INCR $", "2"),
+            (r#"EVAL 'return redis.call("INCR", KEYS[1])' 1 $"#, "3"),
+            ("GETSET $ a", "3"),
+            ("DEL $", "1"),
+            ("DEL $", "0"),
+            ("SADD $ milk", "1"),
+            ("SMEMBERS $", "milk"),
+            ("SET $ b", "OK"),
+            ("GETDEL $", "b"),
+        ];
+        // The keys differ in their first owner, and each command enters at the next node.
+        for key in 0..6 {
+            for (turn, (command, reply)) in (key..).zip(steps) {
+                let (node, command) = (turn % 3 + 1, command.replace('$', &format!("{phase}:{key}")));
+                assert_eq!(self.redis_at(cluster, node, &command), reply, "{command} at node-{node}");
+            }
+        }
     }
 
     fn check_conditional_writes_are_disabled(&self, cluster: &Cluster) {
@@ -241,13 +284,21 @@ fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished
     lab.ctl(&["doctor", "--until", half_finished, "--timeout", OVER]).expect_code(0);
     let early = lab.ctl(&["upgrade", "finish", "--confirm=dev"]).expect_code(9);
     assert!(early.stderr.contains(&format!("node-1 still runs release {release}")), "{}", early.stderr);
-    releases.check_diagnostics_with_old_members();
-    releases.check_conditional_writes_are_disabled(&cluster);
-    releases.check_typed_keys_are_disabled(&cluster);
+    if releases.has_conditional_writes_and_types() {
+        releases.check_features_of_0_3(&cluster, "mixed");
+    } else {
+        releases.check_diagnostics_with_old_members();
+        releases.check_conditional_writes_are_disabled(&cluster);
+        releases.check_typed_keys_are_disabled(&cluster);
+    }
     for node in [1, 2] {
         releases.exchange(&mut cluster, node, None);
     }
-    releases.check_conditional_writes_are_disabled(&cluster);
+    if releases.has_conditional_writes_and_types() {
+        releases.check_features_of_0_3(&cluster, "unfinished");
+    } else {
+        releases.check_conditional_writes_are_disabled(&cluster);
+    }
     let (done, failures) = failed(load);
     assert_eq!(failures, 0, "of {done} requests");
     assert!(done > 1_000, "{done}");
@@ -263,7 +314,11 @@ fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished
     for bucket in ["locks", "ordinary"] {
         releases.check_old_tool_on_conditional_writes(bucket);
     }
-    releases.check_old_tool_on_typed_keys();
+    if releases.has_conditional_writes_and_types() {
+        releases.check_features_of_0_3(&cluster, "finished");
+    } else {
+        releases.check_old_tool_on_typed_keys();
+    }
     if releases.has_gateways_and_backups() {
         releases.check_released_redis_commands(&cluster);
         let replies = ["SET k 1 NX", "SET k 5 NX", "INCR k"].map(|command| releases.redis(&cluster, command));
@@ -278,7 +333,7 @@ fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished
     let refused = older.output().unwrap();
     let words = String::from_utf8_lossy(&refused.stderr).into_owned();
     assert!(
-        !refused.status.success() && words.contains("holds a store of format `dynamo-store 6`"),
+        !refused.status.success() && words.contains("holds a store of format `dynamo-store 7`"),
         "{words}"
     );
     releases.install(None);

@@ -16,6 +16,12 @@ REDIS_COMMANDS = [
     *["setex e 900 v", "getex e persist", "touch e", "unlink e", "ttl e", "select 1", "set f 1", "get b", "get f"],
 ]
 
+REDIS_COMMANDS_SINCE_0_3 = [
+    *["set g 1 nx", "set g 2 nx", "set g 3 xx get", "incr g", "decrby g 2", "incrbyfloat g 0.5", "append g x", "get g"],
+    *["sadd s a b", "srem s a z", "smembers s", "type s", "hset h a 1", "hincrby h a 2", "hgetall h", "del s h"],
+    *["multi", "incr n", "expire n 900 nx", "exec", """eval "return redis.call('incr', KEYS[1])" 1 n"""],
+]
+
 # Method, path below /v1/buckets, and body. The put of MERGED carries the context that was read last.
 MERGED = "merged"
 HTTP_REQUESTS = [
@@ -35,6 +41,17 @@ HTTP_REQUESTS = [
     ("GET", "/default/keys/k", None),
     ("GET", "/none/keys/k", None),
     ("GET", "", None),
+]
+
+HTTP_REQUESTS_SINCE_0_3 = [
+    ("POST", "/redis-0/counters/visits", '{"increment": 5}'),
+    ("GET", "/redis-0/counters/visits", None),
+    ("POST", "/redis-0/sets/cart", '{"add": ["milk"]}'),
+    ("GET", "/redis-0/sets/cart", None),
+    ("POST", "/redis-0/maps/user", '{"set": {"name": "Ada"}}'),
+    ("GET", "/redis-0/maps/user", None),
+    ("GET", "/redis-0/sets/user", None),
+    ("DELETE", "/redis-0/maps/user", None),
 ]
 
 # Other fields vary between runs, and are compared by type.
@@ -80,20 +97,25 @@ def accepted_words(help_text: str) -> Iterator[str]:
 
 
 def gateways(old: Path, new: Path) -> str:
-    return require_all("HTTP and Redis results", set(gateway_results(old)), set(gateway_results(new)))
+    has_types = " 0.2." not in run(old / "dynamo-node", "--version")
+    before, now = (set(gateway_results(programs, has_types)) for programs in (old, new))
+    return require_all("HTTP and Redis results", before, now)
 
 
-def gateway_results(programs: Path) -> Iterator[str]:
+def gateway_results(programs: Path, has_types: bool) -> Iterator[str]:
+    commands = REDIS_COMMANDS + (REDIS_COMMANDS_SINCE_0_3 if has_types else [])
     with empty_cluster(programs) as cluster:
         config = tomllib.loads((cluster.home / "cluster/node-1/node.toml").read_text())["gateway"]
-        yield from http_results(config["http_listen"])
-        replies = run("redis-cli", "-u", f"redis://{config['redis_listen']}", "--csv", stdin="\n".join(REDIS_COMMANDS))
-        yield from map(str, enumerate(zip(REDIS_COMMANDS, replies.splitlines(), strict=True)))
+        yield from http_results(config["http_listen"], HTTP_REQUESTS)
+        replies = run("redis-cli", "-u", f"redis://{config['redis_listen']}", "--csv", stdin="\n".join(commands))
+        yield from map(str, enumerate(zip(commands, replies.splitlines(), strict=True)))
+        if has_types:
+            yield from http_results(config["http_listen"], HTTP_REQUESTS_SINCE_0_3)
 
 
-def http_results(address: str) -> Iterator[str]:
+def http_results(address: str, requests: list[tuple[str, str, str | None]]) -> Iterator[str]:
     connection, context = http.client.HTTPConnection(address, timeout=30), ""
-    for step, (method, path, body) in enumerate(HTTP_REQUESTS):
+    for step, (method, path, body) in enumerate(requests):
         connection.request(method, f"/v1/buckets{path}", body, {"Dynamo-Context": context} if body == MERGED else {})
         response = connection.getresponse()
         name, text = f"{step} {method} {path} {response.status}", response.read().decode()

@@ -1,8 +1,8 @@
 """Stores and backups that earlier releases wrote.
 
 Each data.tar.xz is a stopped four-node development cluster with siblings, TTLs, tombstones, binary keys and
-undelivered hints. From 0.2 on it includes a full and an incremental backup. records.jsonl.xz has its contents.
-The nodes use UDP ports between 24100 and 24113.
+undelivered hints. From 0.2 on it includes a full and an incremental backup, and from 0.3 on counters, sets, maps
+and a linearizable bucket. records.jsonl.xz has its contents. The nodes use UDP ports between 24100 and 24123.
 """
 
 import json
@@ -51,9 +51,12 @@ def finish_upgrade(cluster: Cluster) -> None:
 
 
 def backup(fixtures: Path, programs: Path) -> str:
+    def contents(sibling: Sibling) -> str:
+        return json.dumps([sibling.get(field) for field in ("type", "value", "members", "fields")], sort_keys=True)
+
     def values(siblings: list[Sibling]) -> list[str]:
         # A restore merges equal siblings, and may move an expiry by some milliseconds.
-        return sorted({f"{one.get('value')} {(one.get('expires_ms') or 0) // 3_600_000}" for one in siblings})
+        return sorted({f"{contents(one)} {(one.get('expires_ms') or 0) // 3_600_000}" for one in siblings})
 
     with empty_cluster(programs) as cluster:
         run("tar", "-C", cluster.home, "-xJf", fixtures / "data.tar.xz", "backups")
