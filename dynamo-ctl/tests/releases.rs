@@ -7,11 +7,13 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
+use std::time::{Duration, Instant};
 
-use dynamo_testkit::{Cluster, Lab, Output};
+use dynamo_testkit::{Cluster, Lab, Output, await_until};
 use serde_json::Value;
 
 const OVER: &str = "50s";
+const LOAD_MIN: Duration = Duration::from_secs(30);
 
 const NOT_FOUND: i32 = 4;
 const CONDITION_FALSE: i32 = 16;
@@ -272,7 +274,8 @@ fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished
     let mut cluster = lab.dev(&[]);
     lab.ctl(&["put", "first", "kept"]).expect_code(0);
     releases.ctl("bucket set shop --conflicts lww", 0);
-    let load = releases.load("60s");
+    let load = releases.load("30m");
+    let load_began = Instant::now();
 
     for node in [2, 3, 1] {
         releases.exchange(&mut cluster, node, None);
@@ -299,6 +302,9 @@ fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished
     } else {
         releases.check_conditional_writes_are_disabled(&cluster);
     }
+    // The load covers every exchange, however long they take, and runs long enough to count on a fast machine.
+    await_until(LOAD_MIN, || load_began.elapsed() >= LOAD_MIN);
+    lab.shell(&format!("kill -INT {}", load.id())).expect_code(0);
     let (done, failures) = failed(load);
     assert_eq!(failures, 0, "of {done} requests");
     assert!(done > 1_000, "{done}");
