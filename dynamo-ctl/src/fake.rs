@@ -224,6 +224,9 @@ async fn converse(connection: Connection, number: usize, fake: Arc<Mutex<Fake>>)
                 Ok(Received::Extension(Query::Plan(query))) => {
                     encode(&QueryResult::Ok(Report::Plan(Box::new(fake.plan_of(query.changes)))))
                 }
+                Ok(Received::Extension(Query::Node)) => {
+                    encode(&QueryResult::Ok(Report::Node(Box::default())))
+                }
                 Ok(Received::Extension(_)) => {
                     encode(&QueryResult::Err(Failure::Refused { reason: "unsupported".into() }))
                 }
