@@ -13,21 +13,21 @@ use dynamo_sim::run::run;
 use dynamo_sim::trace::Trace;
 
 /// The first seed that catches a mutant is below this.
-const SEEDS_MAX: u64 = 250;
+const SEEDS_MAX: u64 = 500;
 
 /// Mutants that few seeds catch, with one that does: the search begins there.
 /// A change of the core can move these. Then the test takes minutes, and `--nocapture` shows the new seeds.
 const CAUGHT_BY: &[(Mutant, u64)] = &[
-    (Mutant::IgnoresAccepted, 55),
-    (Mutant::ReapsOverLeftovers, 182),
-    (Mutant::RestoresUnnoticed, 51),
-    (Mutant::AbsenceAlwaysCounts, 114),
+    (Mutant::IgnoresAccepted, 105),
+    (Mutant::ReapsOverLeftovers, 199),
+    (Mutant::RestoresUnnoticed, 85),
+    (Mutant::AbsenceAlwaysCounts, 146),
     (Mutant::MinterOutlivesForgetting, 7),
-    (Mutant::RetrySaidToBeSentOnce, 80),
-    (Mutant::IgnoresBallots, 29),
-    (Mutant::HidesHigherStamp, 19),
-    (Mutant::RestampsDuplicates, 42),
+    (Mutant::RetrySaidToBeSentOnce, 229),
+    (Mutant::IgnoresBallots, 35),
+    (Mutant::RestampsDuplicates, 48),
     (Mutant::ScanOmitsTombstones, 20),
+    (Mutant::ReapsEntries, 36),
     (Mutant::PartitionActor, 43),
     (Mutant::SingleClockExpiry, 39),
     (Mutant::UnknownSaidToBeRefused, 43),

@@ -77,11 +77,10 @@ impl Mutant {
             | Self::LackStaysNoted
             | Self::OwnClockDecides
             | Self::GossipsWithoutPause
-            | Self::HidesHigherStamp
             | Self::RestampsDuplicates
             | Self::StatusGrowsOld => options.is_thorough = true,
-            // Later protocols change a TTL by an update.
-            Self::TtlChangeIsAWrite => {
+            // Later protocols change a TTL by an update, and their one coordinator rarely lacks the highest stamp.
+            Self::HidesHigherStamp | Self::TtlChangeIsAWrite => {
                 (options.is_thorough, options.setup.protocol) = (true, Protocol::numbered(3));
             }
             Self::ScansOneReplica | Self::ScanOmitsTombstones => {

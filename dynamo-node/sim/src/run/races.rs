@@ -107,8 +107,12 @@ impl Run {
         self.await_status("the drain ends", machine, |status| {
             status.drain.is_some_and(|drain| drain.is_drained())
         })?;
-        self.race_for(60_000)?;
-        self.await_that("the drained node answers its clients", |run| Ok(!run.races.uses(machine)))?;
+        // Requests that were forwarded before the drain may still arrive. The daemon finishes them before it stops.
+        self.race_for(20 * self.options.setup.delay_max_us + 20_000)?;
+        self.await_that("the drained node is idle", |run| {
+            let has_turns = run.world.machine(machine).node.as_ref().is_some_and(|node| node.has_turns());
+            Ok(!has_turns && !run.races.uses(machine))
+        })?;
         self.world.shut_down(machine);
         self.race_for(100_000)?;
         // Its peers may or may not have declared it down by the time it returns.
