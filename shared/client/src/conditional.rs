@@ -7,9 +7,9 @@
 //! | Failed, nothing written | an error whose [`ClientError::outcome`] is `Unchanged` | yes |
 //! | Unknown: applied once or never, possibly later | [`ClientError::OutcomeUnknown`] | no |
 //!
-//! The client tries another node only while it is certain that nothing was written. In an ordinary bucket, a
-//! concurrent plain write can overwrite the result or become its sibling; in a linearizable bucket it cannot
-//! intervene.
+//! The client tries another node only while it is certain that nothing was written. A concurrent plain write can
+//! become a sibling of the result. In a last-writer-wins bucket the two take turns, unless a node fails or the
+//! owners are in several sites. In a linearizable bucket they always do.
 //!
 //! ```no_run
 //! use dynamo_client::conditional::{Conditional, ConditionalOptions, Operation, Version};

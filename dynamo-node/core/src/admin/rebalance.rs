@@ -82,7 +82,11 @@ impl Rebalance {
         if self.deadline(state).is_some_and(|due| now < due) {
             return None;
         }
-        self.polled = Some(now);
+        // Owners that are about to lose a partition get the time to finish their rounds (rule P19).
+        if self.polled.replace(now).is_none() && state.has_write_order() {
+            self.step_ms = POLL_MS_MAX;
+            return None;
+        }
         // Every member stores each version whole, so under load fewer and larger steps are taken.
         let throttled_ms = state.pause_ms() * 100 / u64::from(cx.background_percent());
         self.step_ms = throttled_ms.min(POLL_MS_MAX).max(state.pause_ms());

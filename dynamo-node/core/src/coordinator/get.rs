@@ -16,6 +16,7 @@ use shared::wire::rpc::Answer;
 use smallvec::SmallVec;
 
 use self::digests::Digests;
+use super::order::is_worth_waiting;
 use super::reading::{Reader, got_of};
 use super::resend::ResendTimer;
 use super::settings::{Own, Settings};
@@ -453,6 +454,11 @@ impl Get {
     fn conclude(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Step {
         let now = cx.now.monotonic;
         let verdict = self.tally.verdict();
+        if verdict == Verdict::Reached
+            && let Some(until) = self.awaits_owner(cx, view)
+        {
+            return Step::Wait(self.next_wake().min(until));
+        }
         if self.caller == Some(Caller::Round) && (verdict != Verdict::Pending || now >= self.deadline) {
             return Step::Done;
         }
@@ -472,6 +478,19 @@ impl Get {
             return Step::Done;
         }
         Step::Wait(self.linger_until)
+    }
+
+    /// Until when a quorum that includes a fallback waits for the owners. A fallback's hint may be older than what the owners have.
+    fn awaits_owner(&self, cx: &Context<'_>, view: View<'_>) -> Option<Instant> {
+        let until = self.stopwatch.began.plus_ms(cx.config.reroute_after_ms).min(self.deadline);
+        let is_awaited =
+            |&node: &NodeId| self.tally.awaits(node) && is_worth_waiting(cx, view, &self.row, node);
+        let has_fallback = self.answers.keys().any(|node| !self.list.readers.contains(node));
+        (has_fallback
+            && self.caller.is_some()
+            && cx.now.monotonic < until
+            && self.list.readers.iter().any(is_awaited))
+        .then_some(until)
     }
 
     /// Answers that come a little later are still heard; not longer than whoever traces waits.

@@ -17,6 +17,7 @@ use shared::wire::rpc::{Answer, Stamping};
 use smallvec::SmallVec;
 
 use super::intake::{Named, bounds, check_length, write_of};
+use super::order::is_worth_waiting;
 use super::ranking::{FirstRound, SecondRound};
 use super::resend::ResendTimer;
 use super::settings::{Own, Settings};
@@ -224,12 +225,6 @@ impl Put {
     /// Its request, and how that was answered.
     pub(super) fn ending(&self) -> (RequestId, Ending) {
         (self.request, self.ending)
-    }
-
-    /// Whether a quorum of owners could miss it: it has counted a fallback, and is still on its way to a live owner.
-    pub(super) fn lacks_owners(&self, cx: &Context<'_>, view: View<'_>) -> bool {
-        self.spread.fallbacks() > 0
-            && self.spread.uncovered().any(|owner| view.members.is_responsive(cx, owner))
     }
 
     /// This node's copy of a row is lost. If this put counts on it, its time is up; returns whether that is so.
@@ -516,7 +511,7 @@ impl Put {
         // A quorum that is lost may still be reached by a retry under the same id; waiting here would only cost time.
         let is_lost = self.spread.verdict() == Verdict::Lost && self.record.is_some();
         let is_over = is_lost || cx.now.monotonic >= self.deadline;
-        if self.spread.verdict() == Verdict::Reached {
+        if self.spread.verdict() == Verdict::Reached && (is_over || !self.awaits_owner(cx, view)) {
             match self.end_first_round(cx) {
                 None => self.answer(cx, view),
                 Some(SecondRound::BySender(rival)) => {
@@ -541,6 +536,13 @@ impl Put {
             self.account(cx, view);
         }
         Step::Wait(self.next_wake(cx, is_covered))
+    }
+
+    /// While an owner restarts, a fallback must not overtake the others, or the next read of two owners could miss the write.
+    fn awaits_owner(&self, cx: &Context<'_>, view: View<'_>) -> bool {
+        cx.now.monotonic < self.reroute_at
+            && self.spread.fallbacks() > 0
+            && self.spread.silent().any(|target| is_worth_waiting(cx, view, &self.row, target.node))
     }
 
     fn end_first_round(&mut self, cx: &Context<'_>) -> Option<SecondRound> {

@@ -4,16 +4,18 @@ use dynamo_core::ids::CallId;
 use dynamo_core::message::Body;
 use dynamo_core::version::Actor;
 use shared::error::Failure;
-use shared::id::RequestId;
+use shared::id::{NodeId, RequestId};
 use shared::wire::admin::{Admin, BucketExpects};
+use shared::wire::cluster::Phase;
 use shared::wire::control::Command;
 use shared::wire::options::BucketOptionsPatch;
+use shared::wire::plan::Change;
 use shared::wire::rpc::{Answer, Request, Stamping, Verb};
 use shared::wire::update::{Contents, Expiry, Operation, Output, SetCondition, TtlCondition, Update};
 
 use crate::consensus::updated;
 use crate::fixture::{Fixture, How};
-use crate::types::{KEY, cluster, contents, run, send, split, update};
+use crate::types::{KEY, cluster, contents, get, run, send, split, update};
 
 const INCR: Operation = Operation::Increment(1);
 
@@ -163,6 +165,38 @@ fn a_delete_that_reaches_a_thawed_coordinator_erases_no_later_write() {
     fixture.say(late);
     fixture.pass(100);
     assert_eq!(fixture.get(a, KEY), ["later"]);
+}
+
+#[test]
+fn a_fallback_does_not_overtake_a_responsive_owner() {
+    let (mut fixture, [a, b, c, _]) = cluster();
+    fixture.stop(a);
+    fixture.pass(6_000);
+    fixture.put(b, KEY, "old");
+    for is_read in [false, true] {
+        fixture.heal();
+        fixture.pass(2_000);
+        fixture.lose(c, b);
+        let verb = if is_read {
+            Verb::Get(get(&fixture))
+        } else {
+            Verb::Put(fixture.put_of(KEY, Some("new"), &How::default()))
+        };
+        let call = fixture.begin(4_000, b, None, verb);
+        assert_eq!(fixture.ended(call), None);
+        fixture.await_reply(call).unwrap();
+    }
+}
+
+#[test]
+fn an_owner_that_leaves_stops_coordinating_before_its_partitions_move() {
+    let (mut fixture, [a, b, c, _]) = cluster();
+    let node = fixture.declared(b).unwrap().state.members[&NodeId(a)].name.clone();
+    fixture.change(b, &[Change::Leave { node }]);
+    execute(&mut fixture, c, set_nx("lock"));
+    assert_eq!(fixture.object(c, KEY).unwrap().accepted().node, NodeId(b));
+    let transition = fixture.declared(b).unwrap().state.transition.clone().unwrap();
+    assert!(transition.moves.values().all(|moving| moving.phase == Phase::Old));
 }
 
 #[test]

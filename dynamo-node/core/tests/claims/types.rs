@@ -39,7 +39,7 @@ pub(crate) fn run(fixture: &mut Fixture, node: u64, operation: Operation) -> Res
     Ok(send(fixture, node, update(fixture, vec![operation]))?.results.remove(0).unwrap())
 }
 
-fn get(fixture: &Fixture) -> client::Get {
+pub(crate) fn get(fixture: &Fixture) -> client::Get {
     client::Get { bucket: fixture.bucket(), key: fixture.row(KEY).key().clone(), r: None, strict: None }
 }
 

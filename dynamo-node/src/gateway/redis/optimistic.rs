@@ -243,7 +243,7 @@ async fn commit(
 
 /// Coordinators of release 0.3 ignore them.
 fn has_reservations(backend: &Backend) -> bool {
-    backend.declared().is_ok_and(|declared| declared.state.protocol.number() >= 4)
+    backend.declared().is_ok_and(|declared| declared.state.has_write_order())
 }
 
 async fn evaluate(

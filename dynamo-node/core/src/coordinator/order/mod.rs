@@ -23,9 +23,8 @@ use shared::token::PartitionId;
 use self::claim::Grants;
 pub(super) use self::puts::row_of_put;
 use self::queue::{KeyQueue, Kind, Queued, Write};
-pub(super) use self::route::{Route, route};
+pub(super) use self::route::{Route, is_worth_waiting, route};
 use self::route::{has_majority, is_stalled};
-use super::operation::Operation;
 use super::update::Waiter;
 use super::{Coordinator, refuse};
 use crate::context::Context;
@@ -255,7 +254,7 @@ impl Coordinator {
     fn hand_over(&mut self, cx: &mut Context<'_>, view: View<'_>, partition: PartitionId) {
         let grants = self.order.grants_of(partition);
         if grants.is_wanted(cx.me.node)
-            && (grants.is_overdue(cx) || is_stalled(cx) || !self.is_writing(cx, view, partition))
+            && (grants.is_overdue(cx) || is_stalled(cx) || !self.is_writing(view, partition))
         {
             self.order.grants_of(partition).grant(cx, view);
         }
@@ -272,14 +271,10 @@ impl Coordinator {
         }
     }
 
-    /// Whether the next coordinator could miss a write of this one.
-    fn is_writing(&self, cx: &Context<'_>, view: View<'_>, partition: PartitionId) -> bool {
-        let counts = |row: &Row| view.partition_of(row) == partition && needs_grants(view, row);
+    /// Whether a write is running that the next coordinator could miss.
+    fn is_writing(&self, view: View<'_>, partition: PartitionId) -> bool {
         rows_in(&self.order.keys, view, partition).any(|(_, key)| key.has_puts())
-            || rows_in(&self.updates.turns, view, partition).any(|(row, _)| counts(row))
-            || self.operations.iter().any(|(_, entry)| {
-                matches!(&entry.operation, Operation::Put(put) if counts(put.row()) && put.lacks_owners(cx, view))
-            })
+            || rows_in(&self.updates.turns, view, partition).any(|(row, _)| needs_grants(view, row))
     }
 
     /// Applies the timeouts. A put that cannot get its turn runs without it, so that the key stays writable.

@@ -78,15 +78,16 @@ fn candidates(cx: &Context<'_>, view: View<'_>, (row, verb): (&Row, &Verb), give
         } else {
             readers.iter().copied().filter(is_fit).collect()
         };
-    // An owner that loses a moving partition could not finish its consensus rounds after the handover.
-    let next = view.placed(row).next.filter(|_| view.state().has_write_order());
+    // An owner that is about to lose the partition could not finish its consensus rounds after the handover.
+    let transition = view.state().transition.as_ref().filter(|_| view.state().has_write_order());
+    let moving = transition.and_then(|transition| transition.moves.get(&view.partition_of(row)));
     nodes.sort_by_key(|&node| {
         (
             gives_way && node == members.me,
             !members.is_up(node),
             !members.is_responsive(cx, node),
             members.is_draining(node),
-            next.is_some_and(|next| !next.contains(&node)),
+            moving.is_some_and(|moving| !moving.next.contains(&node)),
         )
     });
     nodes
@@ -102,6 +103,19 @@ pub(super) fn is_active(cx: &Context<'_>, view: View<'_>, partition: PartitionId
 pub(super) fn has_majority(cx: &Context<'_>, view: View<'_>, row: &Row) -> bool {
     let (partition, owners) = (view.partition_of(row), view.placed(row).readers());
     owners.iter().filter(|&&owner| is_active(cx, view, partition, owner)).count() >= majority_of(owners.len())
+}
+
+/// Whether a quorum that includes a fallback should wait briefly for this node: a responsive owner at the same site.
+pub(in crate::coordinator) fn is_worth_waiting(
+    cx: &Context<'_>,
+    view: View<'_>,
+    row: &Row,
+    node: NodeId,
+) -> bool {
+    view.is_holder(row, node)
+        && view.state().is_ordered(row.bucket())
+        && view.members.is_responsive(cx, node)
+        && !view.members.is_far(node)
 }
 
 /// Whether this node's store is so slow that other owners should take over.
