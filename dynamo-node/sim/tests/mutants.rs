@@ -18,13 +18,13 @@ const SEEDS_MAX: u64 = 500;
 /// Mutants that few seeds catch, with one that does: the search begins there.
 /// A change of the core can move these. Then the test takes minutes, and `--nocapture` shows the new seeds.
 const CAUGHT_BY: &[(Mutant, u64)] = &[
-    (Mutant::IgnoresAccepted, 105),
-    (Mutant::ReapsOverLeftovers, 199),
-    (Mutant::RestoresUnnoticed, 85),
+    (Mutant::IgnoresAccepted, 186),
+    (Mutant::ReapsOverLeftovers, 203),
+    (Mutant::RestoresUnnoticed, 200),
     (Mutant::AbsenceAlwaysCounts, 146),
     (Mutant::MinterOutlivesForgetting, 7),
     (Mutant::RetrySaidToBeSentOnce, 229),
-    (Mutant::IgnoresBallots, 35),
+    (Mutant::IgnoresBallots, 38),
     (Mutant::RestampsDuplicates, 48),
     (Mutant::ScanOmitsTombstones, 20),
     (Mutant::ReapsEntries, 36),
