@@ -49,6 +49,7 @@ pub(super) fn bounds(cx: &Context<'_>, view: View<'_>, settings: Settings) -> Bo
         entries_until: Timestamp(cx.cluster_time.0.saturating_sub(age_ms)),
         // Two nodes' clocks, and each of them as far from its clients' as is taken.
         stamps_until: Timestamp(cx.cluster_time.0.saturating_add(cx.config.skew_max_ms.saturating_mul(3))),
+        is_all_or_nothing: false,
     }
 }
 

@@ -244,7 +244,10 @@ impl Put {
     /// Mints at home.
     fn store(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, write: Write) {
         let (fresh, as_owner, absent) = self.prepare_store(cx, view);
-        let bounds = bounds(cx, view, self.settings);
+        let mut bounds = bounds(cx, view, self.settings);
+        // The sender of a first round may never send the second.
+        bounds.is_all_or_nothing =
+            matches!(self.stamping, Stamping::At(_)) && view.state().is_ordered(self.row.bucket());
         self.submit(
             cx,
             view,

@@ -54,6 +54,8 @@ pub struct Bounds {
     pub entries_until: Timestamp,
     /// What is stamped later than this under last-writer-wins comes from a clock that was wrong, and shuts no later write out.
     pub stamps_until: Timestamp,
+    /// Whether the write loses entirely to typed entries with a higher stamp, instead of replacing only their base (rule P19).
+    pub is_all_or_nothing: bool,
 }
 
 impl Bounds {
@@ -64,6 +66,7 @@ impl Bounds {
         entries_max: usize::MAX,
         entries_until: Timestamp(0),
         stamps_until: Timestamp(u64::MAX),
+        is_all_or_nothing: false,
     };
 }
 
@@ -117,6 +120,10 @@ impl Record {
         self.refuse_growth(&write, bounds)?;
         let dot = minter.next(self.clock.get(minter.actor).max(write.past.clock.get(minter.actor)), fresh);
         let stamp = write.stamp.unwrap_or_else(|| self.stamp_for(&write, bounds));
+        if bounds.is_all_or_nothing && self.active_typed().is_some() && self.lww_stamp() > Some(stamp) {
+            self.clock.insert(dot, stamp.wall);
+            return Ok(Minted::Fresh { dot, losses: Losses::default() });
+        }
         self.clock.merge(&write.past.clock);
         // Only its id keeps a write away whose entry is cut off, or which the context names without its dot.
         let is_short = self.clock.len() <= bounds.entries_max / 4;

@@ -121,10 +121,10 @@ fn no_update_runs_between_the_rounds_of_a_put_even_across_a_drain() {
 }
 
 #[test]
-fn a_sender_that_dies_between_its_rounds_does_not_block_the_key() {
+fn a_sender_that_dies_between_its_rounds_neither_blocks_nor_changes_the_key() {
     let (mut fixture, [a, b, c, _]) = cluster();
     run(&mut fixture, a, INCR).unwrap();
-    outranked_put(&mut fixture, c, "0");
+    outranked_put(&mut fixture, c, "100");
     assert_eq!(execute(&mut fixture, b, INCR), Output::Integer(2));
 }
 

@@ -198,9 +198,22 @@ fn rewriting_a_counter_does_not_undo_a_concurrent_delete() {
     a.run(1, Operation::Increment(100)).unwrap();
     exchange(&mut a, &mut b);
     b.put(2, None, None, true);
+    // APPEND is conditional.
+    a.minter = Minter::new(Actor::CONSENSUS);
     a.run(3, Operation::Append("".into())).unwrap();
     exchange(&mut a, &mut b);
     assert_eq!(a.read(4), "Absent");
+}
+
+#[test]
+fn a_convergent_put_beats_an_earlier_delete_that_it_has_not_seen() {
+    let (mut a, mut b) = pair();
+    a.put(1, Some("old"), None, false);
+    exchange(&mut a, &mut b);
+    b.put(2, None, None, true);
+    a.run(3, Operation::Put("new".into(), Expiry::Never)).unwrap();
+    exchange(&mut a, &mut b);
+    assert_eq!(a.contents(4), Contents::Value("new".into(), None));
 }
 
 #[test]
