@@ -15,6 +15,7 @@ use shared::token::PartitionId;
 use super::{World, quorum_of};
 use crate::check::Check;
 use crate::check::catch_up::{Claim, Owners};
+use crate::machine::Machine;
 
 /// What another machine held at some time, safely: its rows with their clocks.
 pub(crate) type Snapshot = BTreeMap<Row, VectorClock>;
@@ -99,13 +100,34 @@ impl World {
         ))
     }
 
-    /// A node notes that its store lacks data: only if its disk was replaced since it was last compared.
+    /// A node notes that its store lacks data: only if its disk was replaced since it was last compared, or it must quarantine.
     pub(super) fn notes_a_lack(&mut self, position: usize) {
+        let must_quarantine = self.missed_purges_while_dismissed(position);
+        self.machine_mut(position).may_lack_data |= must_quarantine;
         let machine = self.machine(position);
         if !machine.may_lack_data {
             let what = format!("{} takes its whole store for one that lacks data", machine.me.name);
             self.breaks(Check::Belief, what);
         }
+    }
+
+    /// Whether a node still holds the metadata of an earlier admission, by which it owns a partition that was purged without it.
+    fn missed_purges_while_dismissed(&self, position: usize) -> bool {
+        let machine = self.machine(position);
+        let (me, Some(kept)) = (machine.me.node, &machine.disk.kept) else { return false };
+        let (stale, current) = (&kept.declared.state, self.in_force());
+        let [was, is] = [stale, current].map(|state| {
+            state
+                .transition
+                .as_ref()
+                .filter(|change| !change.origin.contains_key(&me))
+                .map(|change| change.operation)
+        });
+        let is_behind = |partition| {
+            let epoch = |of: &Machine| of.disk.live.epochs.get(&partition).map_or(0, |epoch| epoch.raised);
+            self.machines.iter().any(|other| epoch(other) > epoch(machine) + 1)
+        };
+        was.zip(is).is_some_and(|(was, is)| was != is) && stale.answered_by(me).any(is_behind)
     }
 
     /// What of others a machine lacks in a partition, in words.

@@ -125,3 +125,44 @@ fn a_joiner_that_abstains_does_not_record_a_data_loss() {
         sound_and_flawed(with_spare().reaping(), |flaws| flaws.abstention_is_data_loss = true, records_loss);
     assert_eq!(results, [false, true]);
 }
+
+/// By its own metadata it is still an owner, and has missed two purges like a restored store.
+#[test]
+fn an_owner_that_was_dismissed_unknowingly_records_its_quarantine_and_recovers() {
+    let t = &mut Cluster::made_of(with_spare().reaping());
+    let lacks_data =
+        |t: &Cluster| t.world.machine(JOINER - 1).disk.kept.as_ref().is_some_and(|kept| kept.lacks_data);
+    t.node(1).put(KEY, "milk");
+    // Late gossip from before its admission makes it look like a waiting node again.
+    let is_late =
+        |_, to, body: &Body| to == 1 && matches!(body, Body::Digest(digest) if digest.state.is_none());
+    t.hold(move |from, to, body| {
+        is_late(from, to, body) || matches!(body, Body::Transfer(Transfer::Verified { .. }))
+    });
+    assert!(t.until(|t| t.held(JOINER, 1).next().is_some()));
+    let operation = join(t);
+    t.pass(5_000);
+    assert!(t.owners(KEY).contains(&JOINER));
+    t.node(JOINER).stop();
+    t.admin(1, Admin::Cancel { operation }).unwrap();
+    t.hold(is_late);
+    assert!(t.ends(operation));
+    purge_twice(t);
+
+    t.hold(|from, to, _| from == JOINER || to == JOINER);
+    t.node(JOINER).start();
+    t.pass(2_000);
+    t.hold(move |from, to, body| (from == JOINER || to == JOINER) && !is_late(from, to, body));
+    t.pass(100);
+    let operation = join(t);
+    t.lose_held();
+    t.hold(|_, to, body| to == JOINER && matches!(body, Body::Delta(_) | Body::Farewell { .. }));
+    t.pass(1_000);
+    t.node(1).put(KEY, "tea");
+    assert!(t.until(lacks_data));
+    t.lose_held();
+    release_all(t);
+    assert!(t.ends(operation) && t.until(|t| !lacks_data(t)));
+    assert_eq!(t.node(JOINER).holds(KEY), ["milk", "tea"]);
+    assert_eq!(t.world.broken, []);
+}
