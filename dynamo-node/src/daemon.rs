@@ -254,7 +254,7 @@ impl Daemon {
         tracing::info!(
             name = %me.name, %node, cluster = %me.cluster, listen = %endpoint.local_addr(), advertise = %address,
             zone = %me.zone, boot = %opened.durable.boot, recovery = %opened.outcome(),
-            corruptions = opened.store.integrity().corruptions,
+            corruptions = Some(opened.store.integrity().corruptions).filter(|&count| count > 0),
             "node {} is ready", me.name,
         );
         let (shown, watched) = watch::channel(identity.clone());

@@ -144,11 +144,21 @@ async fn accept_connections(endpoint: Endpoint, server: Arc<ServerContext>) {
             match plane {
                 Plane::Peer => peer::serve(&connection, &server).await,
                 Plane::Client => client::serve(&connection, &server).await,
-                Plane::Look => look::serve(&connection, &server).await,
+                // A peer keeps an idle connection for usage queries, which would hold the port of a dropped daemon.
+                Plane::Look => tokio::select! {
+                    () = look::serve(&connection, &server) => {}
+                    true = was_aborted(&server) => {}
+                },
                 Plane::Admin => admin::serve(&connection, &server).await,
             }
         });
     }
+}
+
+/// Waits for the runtime to end. Returns whether it did so without an orderly stop.
+async fn was_aborted(server: &ServerContext) -> bool {
+    server.dispatcher.done.closed().await;
+    !server.is_stopping.load(Relaxed)
 }
 
 /// The request type of a plane.

@@ -116,9 +116,11 @@ async fn a_node_that_stops_finishes_what_is_under_way_and_takes_on_no_more() {
             one.stop().await
         },
         async {
-            // Until the node is told to stop, it takes requests, and then it says that it is stopping.
+            // It takes requests while it drains. They have no quorum, and must time out before the put does.
+            let mut probe = request(crate::fixture::get(bucket, "key"));
+            probe.timeout_ms = 20;
             loop {
-                match client.get(bucket, "key").await {
+                match client.ask::<_, Response>(&probe).await.result {
                     Err(failure @ Failure::Stopping { .. }) => break failure,
                     _ => crate::fixture::pause().await,
                 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, prlimit};
 use shared::quorum::Quorum;
-use shared::wire::rpc::Response;
+use shared::wire::rpc::{Response, Verb};
 
 use crate::fixture::{Fixture, request};
 use tokio::sync::Mutex;
@@ -29,7 +29,7 @@ async fn nothing_acknowledged_is_gone_after_kill_9() {
                 for n in 0.. {
                     let key = format!("round-{round}-writer-{writer}-{n}");
                     let put = crate::fixture::put(bucket, &key, Some(&key), None);
-                    let put = request(shared::wire::rpc::Verb::Put(put));
+                    let put = request(Verb::Put(put));
                     // The node is gone: whether this one was written is unknown, and nobody was told that it was.
                     let Ok(response) = client.try_ask::<_, Response>(&put).await else {
                         return;
@@ -137,7 +137,7 @@ async fn a_node_that_may_open_no_more_files_says_so_and_calls_nothing_damaged() 
     for key in &keys {
         client.put(bucket, key, Some(&value), None).await.unwrap();
     }
-    // Otherwise the next start would count the keys, which opens every table.
+    // Otherwise the next start would count the keys.
     fixture.observer(1).await.await_usage().await;
     node.signal(Signal::TERM);
     assert_eq!(node.code().await, Some(0));
@@ -151,8 +151,9 @@ async fn a_node_that_may_open_no_more_files_says_so_and_calls_nothing_damaged() 
     let before = prlimit(Some(pid), Resource::Nofile, Rlimit { current: Some(4), maximum: most }).unwrap();
     assert_eq!(before.current, before.maximum, "it has raised its limit as far as it may");
     for key in &keys {
-        // Tables that were not read yet have to be opened.
-        if client.try_ask::<_, Response>(&request(crate::fixture::get(bucket, key))).await.is_err() {
+        // A flush has to create a table.
+        let put = crate::fixture::put(bucket, &format!("new-{key}"), Some(&value), None);
+        if client.try_ask::<_, Response>(&request(Verb::Put(put))).await.is_err() {
             break;
         }
     }
