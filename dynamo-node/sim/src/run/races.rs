@@ -3,6 +3,7 @@
 use dynamo_core::effect::Reply;
 use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
+use shared::error::Failure;
 use shared::wire::admin::{Admin, Commit};
 use shared::wire::look::{Look, NodeStatus, Seen};
 use shared::wire::plan::{Author, Change};
@@ -18,6 +19,10 @@ use crate::setup::LWW;
 const TIMEOUT_US: u64 = 30_000_000;
 
 const POLL_US: u64 = 10_000;
+
+fn author() -> Author {
+    Author { name: "admin".to_owned(), serial: "01".to_owned() }
+}
 
 impl Run {
     pub(super) fn play_races(&mut self, profile: &Profile) -> Result<(), Violation> {
@@ -70,11 +75,11 @@ impl Run {
                 "raced through a restart"
             }
             (Maintenance::Join, Some(spare)) => {
-                self.change_ring(Change::Join { node: spare.name.clone(), weight: 2, zone: None })?;
+                self.change_ring(&Change::Join { node: spare.name.clone(), weight: 2, zone: None })?;
                 "raced through a join"
             }
             (Maintenance::Decommission, _) if state.members.len() > usize::from(state.quorum.n()) => {
-                self.change_ring(Change::Leave { node: world.machine(target).me.name.clone() })?;
+                self.change_ring(&Change::Leave { node: world.machine(target).me.name.clone() })?;
                 "raced through a decommission"
             }
             (Maintenance::Convert, _) if !state.is_linearizable(LWW) => {
@@ -128,9 +133,21 @@ impl Run {
         Ok(())
     }
 
-    fn change_ring(&mut self, change: Change) -> Result<(), Violation> {
+    fn change_ring(&mut self, change: &Change) -> Result<(), Violation> {
         let member = self.target();
-        self.administer(member, Admin::Stage { changes: vec![change] })?;
+        // A member that has just restarted learns of waiting nodes by gossip.
+        self.await_that("the change is staged", |run| {
+            let stage = Admin::Stage { changes: vec![change.clone()] };
+            match run.call(member, TIMEOUT_US, |call| Input::Admin(call, author(), stage))? {
+                Some(Reply::Admin(Ok(_))) => Ok(true),
+                Some(Reply::Admin(Err(Failure::Conflict { .. })))
+                    if matches!(change, Change::Join { .. }) =>
+                {
+                    Ok(false)
+                }
+                other => Err(run.violation(Check::Service, format!("staging got {other:?}"))),
+            }
+        })?;
         let plan = match self
             .call(member, TIMEOUT_US, |call| Input::Look(call, Look::Plan { changes: Vec::new() }))?
         {
@@ -152,8 +169,7 @@ impl Run {
         machine: usize,
         input: impl FnOnce(CallId, Author) -> Input,
     ) -> Result<(), Violation> {
-        let author = Author { name: "admin".to_owned(), serial: "01".to_owned() };
-        match self.call(machine, TIMEOUT_US, |call| input(call, author))? {
+        match self.call(machine, TIMEOUT_US, |call| input(call, author()))? {
             Some(Reply::Admin(Ok(_))) => Ok(()),
             other => Err(self.violation(Check::Service, format!("an admin request got {other:?}"))),
         }
