@@ -222,7 +222,8 @@ impl Forward {
         self.current = Some(node);
         self.asked.insert(node);
         let mut request = self.request.clone();
-        let left_ms = self.deadline.since_ms(now);
+        // A request to this node itself would otherwise be overdue within the same tick.
+        let left_ms = self.deadline.since_ms(now).max(1);
         // An account comes when nothing is left to tell, and no later than its deadline, from which it has a way back: that it
         // is not there yet says nothing.
         let is_traced = matches!(self.request.verb, Verb::Trace(_));

@@ -126,7 +126,7 @@ impl Delegate {
     fn send(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, owner: NodeId) -> Step {
         let mut request = Box::new(self.request.clone());
         // A failure that wrote nothing has to be back in time, or the outcome would be unknown.
-        let left_ms = self.deadline.since_ms(cx.now.monotonic);
+        let left_ms = self.deadline.since_ms(cx.now.monotonic).max(1);
         let travel_ms = view.members.round_trip_ms(owner).min(left_ms / 2);
         request.timeout_ms = u32::try_from(left_ms - travel_ms).unwrap_or(u32::MAX);
         cx.send(owner, Body::Forward { op, request });
