@@ -5,7 +5,7 @@ use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;
 use shared::error::Failure;
 use shared::wire::admin::{Admin, Commit};
-use shared::wire::look::{Look, NodeStatus, Seen};
+use shared::wire::look::{Liveness, Look, NodeStatus, Seen};
 use shared::wire::plan::{Author, Change};
 
 use super::Run;
@@ -83,6 +83,9 @@ impl Run {
                 "raced through a decommission"
             }
             (Maintenance::Convert, _) if !state.is_linearizable(LWW) => {
+                self.await_status("all members are up", target, |status| {
+                    status.peers.iter().all(|peer| peer.liveness == Liveness::Up)
+                })?;
                 self.request(target, |call, author| Input::Command(call, author, make_linearizable("lww")))?;
                 "raced through a conversion"
             }
