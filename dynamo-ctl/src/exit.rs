@@ -11,7 +11,6 @@ pub use self::commands::statuses;
 
 /// An exit status, described in [`TABLE`]. The numbers never change their meaning.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[expect(missing_docs, reason = "described in `TABLE`")]
 pub enum Exit {
     Ok = 0,
     Other = 1,

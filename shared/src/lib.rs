@@ -17,6 +17,8 @@
 //!
 //! This crate has no I/O, clocks, randomness or async code. The node-to-node protocol is in `dynamo-core`.
 
+#![warn(missing_docs)]
+
 pub mod context;
 pub mod error;
 pub mod id;

@@ -25,7 +25,6 @@ pub enum Source {
 
 /// A bucket: what is in force, and where it comes from.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[expect(missing_docs, reason = "as in `shared::map::Bucket`, with ids as text")]
 pub struct BucketForm {
     pub bucket: String,
     pub id: String,

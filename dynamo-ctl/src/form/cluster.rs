@@ -10,7 +10,6 @@ use crate::units::bytes_for_people;
 
 /// The settings, with N.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[expect(missing_docs, reason = "as in `shared::map::ClusterSettings`")]
 pub struct SettingsForm {
     pub n: u8,
     pub r: u8,

@@ -11,7 +11,6 @@ use crate::units::{bytes_for_people, duration_for_people};
 
 /// A node, as one member sees it.
 #[derive(Debug, Clone, Serialize)]
-#[expect(missing_docs, reason = "as in `shared::wire::cluster::NodeView`, with ids as text")]
 pub struct NodeForm {
     pub name: String,
     pub id: String,

@@ -14,7 +14,6 @@ use crate::units::{count, duration_for_people, moment, percent};
 
 /// An operation, as one member tells it.
 #[derive(Debug, Clone, Serialize)]
-#[expect(missing_docs, reason = "as in `shared::wire::operation::Operation`, with names and ids as text")]
 pub struct OperationForm {
     pub operation: String,
     pub plan: String,

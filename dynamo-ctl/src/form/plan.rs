@@ -88,7 +88,6 @@ pub struct PlanForm {
 /// What goes from one node to another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[expect(missing_docs, reason = "as in `shared::wire::plan::Pair`, with names")]
 pub struct PairForm {
     pub source: String,
     pub target: String,
@@ -99,7 +98,6 @@ pub struct PairForm {
 /// A partition's replica list before and after.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[expect(missing_docs, reason = "as in `shared::wire::plan::Move`, with names")]
 pub struct MoveForm {
     pub partition: u32,
     pub before: Vec<String>,
@@ -109,7 +107,6 @@ pub struct MoveForm {
 /// Something that stands in the way of a commit.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[expect(missing_docs, reason = "as in `shared::wire::plan::Blocker`, with names")]
 pub struct BlockerForm {
     pub node: Option<String>,
     pub code: String,
@@ -121,7 +118,6 @@ pub struct BlockerForm {
 /// One node's part in a plan.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[expect(missing_docs, reason = "as in `shared::wire::plan::Share`, with ids as text")]
 pub struct ShareForm {
     pub name: String,
     pub id: String,

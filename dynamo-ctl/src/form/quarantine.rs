@@ -12,7 +12,6 @@ use crate::units::{bytes_for_people, count, moment, until};
 
 /// A record that a node has set aside.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[expect(missing_docs, reason = "as in `shared::wire::repair::Quarantined`, with names and moments as text")]
 pub struct QuarantinedForm {
     pub node: String,
     pub bucket: String,

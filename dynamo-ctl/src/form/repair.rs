@@ -13,7 +13,6 @@ use crate::units::{bytes_for_people, count, duration_for_people, moment, percent
 
 /// What a task covers; null: everything.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[expect(missing_docs, reason = "as in `shared::wire::repair::Scope`, with names")]
 pub struct ScopeForm {
     pub bucket: Option<String>,
     pub partition: Option<u32>,
@@ -46,7 +45,6 @@ impl ScopeForm {
 
 /// A task of a node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[expect(missing_docs, reason = "as in `shared::wire::repair::Task`, with names and moments as text")]
 pub struct TaskForm {
     pub task: TaskKind,
     #[serde(flatten)]
@@ -128,7 +126,6 @@ impl TaskForm {
 
 /// The last scheduled comparison with a peer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[expect(missing_docs, reason = "as in `shared::wire::repair::Round`, with names")]
 pub struct RoundForm {
     pub peer: String,
     pub partitions: u32,
@@ -167,7 +164,6 @@ impl RoundForm {
 
 /// A comparison that is under way.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[expect(missing_docs, reason = "as in `shared::wire::repair::Comparison`, with names")]
 pub struct ComparisonForm {
     pub peer: String,
     pub purpose: ComparisonPurpose,
@@ -206,7 +202,6 @@ impl ComparisonForm {
 
 /// What waits to be reaped, and who holds it up.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[expect(missing_docs, reason = "as in `shared::wire::repair::Reaping`, with names")]
 pub struct ReapingForm {
     pub waiting: u64,
     pub waiting_ms: u64,
@@ -215,7 +210,6 @@ pub struct ReapingForm {
 
 /// Who holds it up, and why.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[expect(missing_docs, reason = "as in `shared::wire::repair::HeldUp`, with names")]
 pub struct HeldUpForm {
     /// Null: it is not one node's.
     pub node: Option<String>,
@@ -268,7 +262,6 @@ pub fn held_up<'a>(all: impl IntoIterator<Item = &'a ReapingForm>) -> Vec<String
 
 /// All that a node says of its repairs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[expect(missing_docs, reason = "as in `shared::wire::repair::RepairStatus`, with names")]
 pub struct RepairForm {
     pub node: String,
     pub id: String,

@@ -11,7 +11,6 @@ use crate::units::count;
 /// N, R and W.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[expect(missing_docs, reason = "as in `shared::quorum::Quorum`")]
 pub struct QuorumForm {
     pub n: u8,
     pub r: u8,

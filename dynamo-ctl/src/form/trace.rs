@@ -24,7 +24,6 @@ pub const LEGEND: &str = "> request, = waiting, | response, x failure, Q quorum,
 
 /// One thing that happened. Fields that a step does not have are null.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[expect(missing_docs, reason = "as in `shared::wire::trace::TraceStep`, with names and ids as text")]
 pub struct EventForm {
     /// Microseconds since the coordinator began.
     pub at_us: u64,

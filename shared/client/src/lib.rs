@@ -60,6 +60,8 @@
 //! | Change the cluster | [`admin`] |
 //! | Build command-line tools | [`near`] (name suggestions), [`shell`] (quoting) |
 
+#![warn(missing_docs)]
+
 pub mod acquaintances;
 pub mod address;
 pub mod admin;

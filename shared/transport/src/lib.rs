@@ -10,6 +10,8 @@
 //! Payloads are opaque bytes; `shared::wire` and `dynamo-core` define the protocols. The transport never
 //! retries a request, because only the caller knows whether that is safe.
 
+#![warn(missing_docs)]
+
 pub mod error;
 pub mod files;
 mod link;
