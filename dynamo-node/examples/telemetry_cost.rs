@@ -1,11 +1,12 @@
-//! What telemetry costs: nanoseconds for each measure, microseconds for each second, bytes for what is kept.
+//! Measures the cost of telemetry: CPU time per measurement and per sample, and memory for the history.
 //!
 //! ```console
 //! $ cargo run --release -p dynamo-node --example telemetry_cost -- 5000 5
 //! ```
 //!
-//! Operations a second that the node coordinates, and how many nodes the cluster has. Three replicas answer each; times
-//! spread as on a disk that syncs; keys follow Zipf's law. Six hours of the node's time are played.
+//! The arguments are the operations per second that the node coordinates, and the cluster size. Each
+//! operation has three replicas, latencies resemble a disk with fsync, and keys are Zipf-distributed. The run
+//! simulates six hours.
 
 #![allow(clippy::print_stdout, clippy::cast_precision_loss, reason = "numbers for a person, by hand")]
 
@@ -24,17 +25,17 @@ use shared::wire::telemetry::{Resolution, Since, Start};
 
 type Failure = Box<dyn std::error::Error>;
 
-/// How many different keys there are.
+/// The number of distinct keys.
 const KEYS: u64 = 100_000;
 
-/// Most seconds that are played with traffic of their own; after them the same traffic comes again.
+/// The simulated duration. The traffic repeats every 20 seconds.
 const SECONDS: u64 = 6 * 60 * 60;
 
-/// A generator of numbers, the same at every run.
+/// A deterministic xorshift generator.
 struct Random(u64);
 
 impl Random {
-    /// Up to 2^32.
+    /// Returns a value below 2^32.
     fn next(&mut self) -> u64 {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
@@ -46,7 +47,8 @@ impl Random {
         self.next() as f64 / 4_294_967_296.0
     }
 
-    /// A time around a median, most within a factor of two of it, one in a hundred several times longer.
+    /// A log-normal latency, mostly within a factor of two of the median. One in a hundred is six times
+    /// longer.
     #[expect(
         clippy::cast_possible_truncation,
         clippy::cast_sign_loss,
@@ -58,7 +60,7 @@ impl Random {
         (median_us * (0.4 * normal).exp() * tail) as u64
     }
 
-    /// A key's number by Zipf's law, nearly.
+    /// A key index with an approximately Zipf distribution.
     #[expect(
         clippy::cast_possible_truncation,
         clippy::cast_sign_loss,

@@ -23,16 +23,16 @@ struct Head {
     is_draining: bool,
 }
 
-/// Bundles for one node, framed.
+/// The framed bundles for one peer.
 #[derive(Debug, Default)]
 pub(crate) struct Bundles {
     pub(crate) tells: Tells,
-    /// Of the last bundle, and how many bodies that has.
+    /// The header and body count of the last bundle.
     last: Option<(Head, usize)>,
 }
 
 impl Bundles {
-    /// Adds an envelope. One that is too long for the quick stream is handed back, to be told by itself.
+    /// Adds an envelope. If it is too large for the quick stream, returns it encoded, to be sent separately.
     pub(crate) fn add(&mut self, protocol: Protocol, envelope: &Envelope) -> Result<Option<Bytes>, TooOld> {
         let head = Head::of(envelope);
         if let Some((last, bodies)) = &mut self.last
@@ -55,7 +55,7 @@ impl Bundles {
     }
 }
 
-/// The envelopes of a bundle. Nothing follows an error.
+/// Decodes the envelopes of a bundle, stopping after the first error.
 pub(crate) fn read(
     protocol: Protocol,
     payload: &[u8],
@@ -109,7 +109,7 @@ mod tests {
         Envelope { from: NodeId(1), boot: Boot(1), to: NodeId(2), edition: None, is_draining, body }
     }
 
-    /// What goes on the quick stream, and what is told by itself.
+    /// Returns the payloads for the quick stream, and those sent separately.
     fn payloads(protocol: Protocol, envelopes: &[Envelope]) -> (Vec<Bytes>, Vec<Bytes>) {
         let mut bundles = Bundles::default();
         let long = envelopes.iter().filter_map(|envelope| bundles.add(protocol, envelope).unwrap()).collect();

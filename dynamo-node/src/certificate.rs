@@ -8,10 +8,9 @@ use tokio::time::timeout;
 
 use crate::gateway::GatewayTls;
 
-/// From so few days of validity on, a certificate is warned about.
+/// A certificate with fewer days left triggers a warning.
 const DAYS_LOW: u64 = 14;
 
-/// How often the clock is looked at.
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
 /// How close a certificate is to expiry.
@@ -32,7 +31,7 @@ impl Validity {
     }
 }
 
-/// Something with a certificate that expires.
+/// The holder of a certificate whose expiry is monitored.
 pub(crate) trait Expiring: Clone {
     fn not_after(&self) -> u64;
     fn log(&self, validity: Validity, now: u64);

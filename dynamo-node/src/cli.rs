@@ -1,4 +1,4 @@
-//! The command line: the only source of the man page and of the completions.
+//! The command-line definition, from which the man page and shell completions are generated.
 
 use std::path::PathBuf;
 
@@ -20,7 +20,7 @@ Signals:
   SIGTERM, SIGINT  drain for drain_ms, finish the requests in flight, and stop
   SIGHUP           reload the log level, limits, CA, certificates and keys";
 
-/// Examples first: they answer most questions.
+/// The help layout. Examples come first because they answer most questions.
 pub(crate) const TEMPLATE: &str =
     "{about-with-newline}\n{before-help}{usage-heading} {usage}\n\n{all-args}{after-help}";
 

@@ -6,7 +6,6 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use dynamo_core::time::{self, Now, Timestamp};
 use tokio::time::Sleep;
 
-/// Both clocks.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Clocks {
     start: Instant,
@@ -22,19 +21,20 @@ impl Clocks {
         Now { monotonic: time::Instant(micros), wall: wall() }
     }
 
-    /// When the monotonic clock will show that.
+    /// Converts a core instant to a tokio instant.
     pub(crate) fn at(self, instant: time::Instant) -> tokio::time::Instant {
         (self.start + Duration::from_micros(instant.0)).into()
     }
 }
 
-/// What the wall clock shows.
+/// The current wall-clock time.
 pub(crate) fn wall() -> Timestamp {
     let since_1970 = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     Timestamp(u64::try_from(since_1970.as_millis()).unwrap_or(u64::MAX))
 }
 
-/// A timer that rings no later than it was told to. One that rings early costs a waking; setting it each time would cost more.
+/// A timer that may fire early, but never late. A spurious wake-up is cheaper than resetting it for every
+/// deadline.
 pub(crate) struct Alarm {
     sleep: Pin<Box<Sleep>>,
     is_set: bool,
@@ -52,7 +52,7 @@ impl Alarm {
         }
     }
 
-    /// Waits until it rings; for ever if it is not set.
+    /// Waits until the timer fires, or forever if it is not set.
     pub(crate) async fn rings(&mut self) {
         if !self.is_set {
             return std::future::pending().await;

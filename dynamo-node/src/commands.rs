@@ -24,7 +24,7 @@ pub fn run(args: &RunArgs) -> Result<(), FatalError> {
     if let Err(error) = rustix::thread::disable_transparent_huge_pages(true) {
         tracing::warn!(%error, "cannot disable transparent huge pages, so memory use may be higher; allow the prctl system call");
     }
-    // The scheduler for one thread runs tasks in the order in which they woke, so that what arrived together is handled together.
+    // The current-thread scheduler runs tasks in wake order, so inputs that arrive together are batched.
     let threads = match config.threads() {
         1 => Builder::new_current_thread().enable_all().build(),
         threads => Builder::new_multi_thread().worker_threads(threads).enable_all().build(),
@@ -42,11 +42,11 @@ pub fn run(args: &RunArgs) -> Result<(), FatalError> {
             return Ok(());
         };
         let daemon = started?;
-        // Only now, so that whoever waits for the file finds a node that listens.
+        // Created last, so that the file's presence means that the node is listening.
         let _pid_file = pid_file.as_deref().map(PidFile::claim).transpose()?;
         signals.run(daemon).await
     });
-    // Where the disk does not answer, or the store has failed, some threads may never come back.
+    // Do not join threads: they may block forever if the disk hangs or the store has failed.
     runtime.shutdown_background();
     result
 }
@@ -66,7 +66,7 @@ pub fn check(args: &ConfigArgs) -> Result<(), FatalError> {
         config.memory_warning().map(|warning| format!("  warning: {warning}\n")),
     ];
     let details: String = details.into_iter().flatten().collect();
-    // A closed pipe is a quiet end.
+    // A closed pipe is not an error.
     let _ = write!(
         std::io::stdout(),
         "{} is valid: {identity} of cluster {} would listen on {} and store its data in \

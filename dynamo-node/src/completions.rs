@@ -10,10 +10,10 @@ use dynamo_core::ids::{ShardCount, ShardId};
 
 use crate::store::Completion;
 
-/// Completions as they were told together.
+/// Completions, in the batches that the store delivered.
 type Batches = Vec<Vec<Completion>>;
 
-/// The queues of a node.
+/// One completion queue per shard, and one for the node.
 #[derive(Debug)]
 pub(crate) struct Completions {
     shards: ShardCount,
@@ -23,7 +23,7 @@ pub(crate) struct Completions {
 #[derive(Debug)]
 struct Queues {
     of_shards: Vec<Queue>,
-    /// Told after all that the shards have.
+    /// These come after everything in the shard queues.
     of_node: Queue,
 }
 
@@ -39,7 +39,7 @@ impl Completions {
         Self { shards, queues: Mutex::new(queues) }
     }
 
-    /// Queues them, and wakes whoever has to act on them: a shard, or with `None` the node.
+    /// Queues a batch, and calls `wake` for each shard that must act, or with `None` for the node.
     pub(crate) fn add(&self, told: Vec<Completion>, wake: impl Fn(Option<ShardId>)) {
         let shard_of = |completion: &Completion| completion.shard(self.shards);
         let Some(first) = told.first().map(shard_of) else { return };
@@ -71,19 +71,19 @@ impl Completions {
         woken.into_iter().for_each(wake);
     }
 
-    /// What a shard may handle by itself. It has to do so before the node has its next turn.
+    /// Takes a shard's completions. The shard must handle them before the node's next turn.
     pub(crate) fn take(&self, shard: ShardId) -> Batches {
         self.lock().of_shards.get_mut(shard.index()).map(std::mem::take).unwrap_or_default().batches
     }
 
-    /// All there are, for a turn of the node.
+    /// Takes the completions of all queues, for the node's turn.
     pub(crate) fn take_all(&self) -> Batches {
         let Queues { of_shards, of_node } = &mut *self.lock();
         of_shards.iter_mut().chain([of_node]).flat_map(|queue| std::mem::take(queue).batches).collect()
     }
 
     fn lock(&self) -> MutexGuard<'_, Queues> {
-        // Nothing in here panics halfway through a change.
+        // No code panics in the middle of an update, so a poisoned lock is safe to use.
         self.queues.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -98,7 +98,7 @@ mod tests {
 
     use super::*;
 
-    /// A completion for one of two shards, told from others by its number.
+    /// A completion for one of two shards. `number` makes it distinct.
     fn synced(shard: ShardId, number: usize) -> Completion {
         let tickets = (0..).map(Ticket).filter(|ticket| ticket.shard(ShardCount::up_to(2)) == Some(shard));
         Completion::Synced(tickets.into_iter().nth(number).unwrap(), Durability::Synced)

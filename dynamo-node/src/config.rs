@@ -93,7 +93,7 @@ pub struct Config {
     /// Ports for applications.
     #[serde(default)]
     pub gateway: GatewayConfig,
-    /// The file that this was read from. It is no setting.
+    /// The path of the configuration file. Not a setting.
     #[serde(skip)]
     pub file: Option<PathBuf>,
     /// Whether `advertise` comes from the command line or the environment.
@@ -150,13 +150,13 @@ pub struct Log {
     pub slow_request_ms: u64,
 }
 
-/// The form of a line of the log.
+/// The log output format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum LogFormat {
-    /// For people.
+    /// Human-readable text.
     Text,
-    /// For collectors.
+    /// One JSON object per line, for log collectors.
     Json,
 }
 
@@ -173,12 +173,12 @@ impl Config {
         self.threads.map_or_else(|| by_machine().clamp(1, 8), |threads| threads.get().into())
     }
 
-    /// Reads and checks a file; paths in it become absolute or relative to the present directory.
+    /// Reads and validates a configuration file. Relative paths in it are resolved against its directory.
     pub fn read(path: &Path) -> Result<Self, ConfigError> {
         Self::read_with(path, None)
     }
 
-    /// The same, with an address that overrides the file's `advertise`.
+    /// Like `read`, with an address that overrides the file's `advertise`.
     pub fn read_with(path: &Path, advertise: Option<Advertise>) -> Result<Self, ConfigError> {
         let text = files::read_text(path)
             .map_err(|source| ConfigError::Unreadable { path: path.to_owned(), source })?;
@@ -189,7 +189,7 @@ impl Config {
         Ok(config)
     }
 
-    /// Checks the text of a file; `path` is where it stands, for messages and for relative paths in it.
+    /// Parses and validates `text`. `path` is used in error messages and to resolve relative paths.
     pub fn parse(text: &str, path: &Path) -> Result<Self, ConfigError> {
         Self::parse_with(text, path, None)
     }
@@ -215,7 +215,7 @@ impl Config {
         Ok(config)
     }
 
-    /// What no type says: values that are each fine and do not work, alone or together.
+    /// Validates the constraints that types cannot express, including those between settings.
     fn check(&self, document: &Document<'_>) -> Result<(), ConfigError> {
         if self.data_dir.as_os_str().is_empty() {
             return Err(document.invalid(
@@ -276,7 +276,8 @@ impl Config {
         Ok(())
     }
 
-    /// Only shells know what `~` is; taken for a name, it would be a directory beside the file. One that is there is meant.
+    /// Rejects paths that start with `~`, which only shells expand, unless a directory of that name exists.
+    /// Otherwise one would be created next to the file.
     fn check_homes(&self, document: &Document<'_>, folder: &Path) -> Result<(), ConfigError> {
         let paths: [(&[&str], Option<&PathBuf>); 7] = [
             (&["data_dir"], Some(&self.data_dir)),
@@ -331,7 +332,7 @@ impl Config {
             ("suspect_after_ms", core.suspect_after_ms, "ping_interval_ms", core.ping_interval_ms),
             ("down_after_ms", core.down_after_ms, "suspect_after_ms", core.suspect_after_ms),
             ("hint_after_ms", core.hint_after_ms, "reroute_after_ms", core.reroute_after_ms),
-            // A retry is known by what the record remembers, which is gone once it is purged.
+            // Retries are deduplicated using the record, so it must not be purged while one can still arrive.
             ("reap_after_ms", core.reap_after_ms, "request_timeout_max_ms", core.request_timeout_max_ms),
         ];
         for (later, later_ms, earlier, earlier_ms) in ordered {
@@ -345,7 +346,7 @@ impl Config {
     }
 }
 
-/// Settings to which zero gives a meaning: not at all.
+/// Settings for which 0 is valid, and means none.
 const ZERO_IS_FINE: [&str; 5] =
     ["repair_linger_ms", "skew_max_ms", "hint_bytes_max", "disk_free_bytes_min", "cache_bytes"];
 

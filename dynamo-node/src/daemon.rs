@@ -38,19 +38,19 @@ use crate::telemetry::http::MetricsServer;
 use crate::telemetry::{Archive, ArchiveHandle, Archiver, Recorder};
 use crate::vitals::{Monitor, machine};
 
-/// For so long answers that are on their way are let out before the connections are closed.
+/// How long in-flight responses get to be sent before connections are closed.
 const LINGER: Duration = Duration::from_millis(100);
 
 /// The time for peers to learn of a drain and stop forwarding updates, whose outcome would otherwise be unknown.
 const DRAIN_MIN: Duration = Duration::from_millis(100);
 
-/// How long the other ends' confirmation is awaited that they know of the end.
+/// How long to wait for the remote ends to acknowledge that connections are closing.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// A node cannot start. What was opened is closed again.
+/// A startup failure. Any resources already opened are released.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    /// Certificate, key or CA cannot be used.
+    /// The node's certificate, key or CA cannot be used.
     #[error(transparent)]
     Credentials(#[from] CredentialsError),
     /// The gateway's certificate or key cannot be used.
@@ -59,85 +59,73 @@ pub enum StartError {
     /// The advertised host name has no usable address.
     #[error("cannot advertise {name}: {source}")]
     Advertise {
-        /// As configured.
         name: Advertise,
-        /// Why not.
         source: std::io::Error,
     },
-    /// The certificate is good, but not a node's.
+    /// The certificate is valid, but was not issued to a node.
     #[error("{path} is not a node certificate: it was issued to {identity}", path = .path.display())]
     NotANode {
-        /// Which file.
         path: PathBuf,
-        /// Whom it is for.
         identity: Box<Identity>,
     },
-    /// The address cannot be used.
+    /// The listen address cannot be bound.
     #[error(transparent)]
     Address(#[from] LinkError),
-    /// The address is taken by this very node.
+    /// Another process of this node already holds the listen address.
     #[error("{source}: {name} is already running (pid {pid})")]
     Running {
-        /// Its name.
         name: Name,
-        /// The process that holds its data directory.
+        /// The process that has locked the data directory.
         pid: u32,
-        /// Which address.
         source: LinkError,
     },
     /// The data directory cannot be used.
     #[error(transparent)]
     Store(#[from] OpenError),
-    /// The audit in the data directory cannot be written.
+    /// The audit log cannot be written.
     #[error("cannot write the audit log in {path}: {source}", path = .path.display())]
     Audit {
-        /// Which directory.
+        /// The data directory.
         path: PathBuf,
-        /// What the operating system said.
         source: std::io::Error,
     },
-    /// The address for numbers and checks of health cannot be used.
+    /// The address for metrics and health checks cannot be bound.
     #[error("cannot listen for HTTP on {address}: {source}")]
     Http {
-        /// Which.
         address: SocketAddr,
-        /// What the operating system said.
         source: std::io::Error,
     },
-    /// An address for applications cannot be used.
+    /// A gateway address cannot be bound.
     #[error("cannot bind the gateway to {address}: {source}")]
     Gateway {
-        /// Which.
         address: SocketAddr,
-        /// What the operating system said.
         source: std::io::Error,
     },
-    /// The same node runs already, somewhere else.
+    /// A node with the same id is running at another address.
     #[error(
         "node {name} is already running at {address}; this machine is a clone, or has a copy of its \
          certificate and data"
     )]
     Cloned {
-        /// Its name.
         name: Name,
-        /// Where it answers.
+        /// The address of the other instance.
         address: SocketAddr,
     },
-    /// The machine has no randomness to give.
+    /// The operating system's random number generator failed.
     #[error("cannot get random bytes from the operating system: {0}")]
     NoEntropy(#[from] getrandom::Error),
-    /// A thread of the daemon's has died while it started.
+    /// A thread died during startup.
     #[error("startup was interrupted: {0}")]
     Interrupted(String),
 }
 
-/// Why a node that ran cannot go on.
+/// A fatal error in a running node.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Fault {
-    /// The store has failed as a whole. What was acknowledged is on the disk.
+    /// The whole store has failed. Acknowledged writes are on disk.
     #[error("the store has failed: {0}")]
     Store(String),
-    /// A part of the program has died.
+    /// An internal task panicked or exited unexpectedly.
     #[error("internal error: {0}")]
     Defect(String),
 }
@@ -184,25 +172,25 @@ impl From<StartError> for FatalError {
     }
 }
 
-/// A node that runs. Dropping it ends it at once, as a crash would; [`Daemon::stop`] ends it in order.
+/// A running node. Dropping it aborts the node like a crash; [`Daemon::stop`] shuts it down gracefully.
 #[derive(Debug)]
 pub struct Daemon {
     tls: Tls,
     gateway_config: GatewayConfig,
     identity: Identity,
-    /// The certificate that it shows, for whoever watches its end.
+    /// Publishes the current certificate to the expiry monitor.
     shown: watch::Sender<Identity>,
     endpoint: Endpoint,
     pub(crate) server: Arc<ServerContext>,
     pub(crate) config: LiveConfig,
-    /// Takes callers.
+    /// Accepts QUIC connections.
     accepting: JoinHandle<()>,
-    /// Writes down whom the transport rejects.
+    /// Records connections that the transport rejects in the audit log.
     noting: JoinHandle<()>,
     /// Refreshes the bucket usage.
     usage: JoinHandle<()>,
     runtime: JoinHandle<(Ended, Store)>,
-    /// Until the node is stopped in order.
+    /// Taken during graceful shutdown.
     audit: Option<Audit>,
     http: Option<MetricsServer>,
     pub(crate) gateway: Gateway,
@@ -219,7 +207,7 @@ impl Drop for Daemon {
 }
 
 impl Daemon {
-    /// Reads certificates, binds the address, opens the store, and takes callers. Must be called within a tokio runtime.
+    /// Loads certificates, binds the listeners, opens the store and starts serving. Requires a tokio runtime.
     pub async fn start(config: Config) -> Result<Self, StartError> {
         let (credentials, node) = credentials(&config.tls)?;
         let gateway_tls =
@@ -298,12 +286,12 @@ impl Daemon {
         })
     }
 
-    /// The address it listens on.
+    /// The bound QUIC address.
     pub fn address(&self) -> SocketAddr {
         self.endpoint.local_addr()
     }
 
-    /// Where it answers HTTP, if it does.
+    /// The address for metrics and health checks, if enabled.
     pub fn http_address(&self) -> Option<SocketAddr> {
         self.http.as_ref().map(MetricsServer::address)
     }
@@ -312,7 +300,7 @@ impl Daemon {
         Arc::clone(&self.server.lifecycle)
     }
 
-    /// Who it is, by its certificate.
+    /// The identity in the node's certificate.
     pub fn identity(&self) -> &Identity {
         &self.identity
     }
@@ -327,19 +315,19 @@ impl Daemon {
             .map_err(StartError::GatewayCertificate)?;
         self.endpoint.reload(&credentials)?;
         self.gateway.reload(gateway_tls);
-        // A runtime that is gone tells nobody.
+        // Fails only if the runtime has exited.
         let _ = self.server.dispatcher.done.send(NodeEvent::Renewed(summary(credentials.identity())));
         self.shown.send_replace(credentials.identity().clone());
         Ok(())
     }
 
-    /// Resolves when the node cannot go on, with the reason. Not to be called again after that.
+    /// Waits for a fatal error. Must not be called again once it has returned.
     pub async fn failed(&mut self) -> Fault {
         let (ended, store) = match (&mut self.runtime).await {
             Ok(ended) => ended,
             Err(error) => return Fault::Defect(error.to_string()),
         };
-        // Closing it waits for its threads, and some of them may never come back.
+        // Not awaited: closing the store joins its threads, which may be stuck.
         tokio::task::spawn_blocking(move || store.close());
         match ended {
             Ended::Poisoned(reason) => Fault::Store(reason),
@@ -347,7 +335,8 @@ impl Daemon {
         }
     }
 
-    /// Stops in order: fails readiness, drains, closes the gateway, finishes the other requests within five seconds, and closes the store.
+    /// Shuts down gracefully: fails readiness, drains, closes the gateway, finishes the other requests within
+    /// five seconds, and closes the store.
     pub async fn stop(mut self) -> Result<(), Fault> {
         self.server.lifecycle.begin_stop();
         if self.server.dispatcher.done.send(NodeEvent::Drain).is_ok() {
@@ -356,11 +345,11 @@ impl Daemon {
         self.gateway.stop().await;
         self.server.is_stopping.store(true, Relaxed);
         self.accepting.abort();
-        // A runtime that is gone already has nothing under way.
+        // If the runtime has already exited, no requests are in flight.
         let _ = self.server.dispatcher.done.send(NodeEvent::Stop);
         let (ended, store) = (&mut self.runtime).await.map_err(|error| Fault::Defect(error.to_string()))?;
         if let Some(audit) = self.audit.take() {
-            // Whoever has changed something is told only when it stands there.
+            // Admin responses wait for their audit entries, so flush those before closing connections.
             blocking(move || audit.close()).await.map_err(|error| Fault::Defect(error.to_string()))?;
         }
         tokio::time::sleep(LINGER).await;
@@ -375,7 +364,7 @@ impl Daemon {
     }
 }
 
-/// The credentials that the configuration names, and which node they are for.
+/// Loads the configured credentials, and returns them with the node id in the certificate.
 pub(crate) fn credentials(tls: &Tls) -> Result<(Credentials, NodeId), StartError> {
     let credentials = Credentials::read(&tls.ca, &tls.cert, &tls.key)?;
     let identity = credentials.identity();
@@ -385,7 +374,7 @@ pub(crate) fn credentials(tls: &Tls) -> Result<(Credentials, NodeId), StartError
     }
 }
 
-/// The address to give to others. May block on DNS.
+/// The address to advertise. May block on DNS.
 pub(crate) fn advertised(
     advertise: Option<&Advertise>,
     listen: SocketAddr,
@@ -444,7 +433,7 @@ fn assemble(
     let core = dynamo_core::config::Config { shards, ..config.core.clone() };
     let node = Node::new(now, me, core, durable, seeds.draw_block(), &mut effects);
     let workers = shards.ids().map(|id| Mutex::new(Worker::new(id, now, seeds.draw_block())));
-    // Before anybody asks: what is written down of a request tells the version that it found.
+    // Set before serving, because audit entries record the metadata version that a request saw.
     server.state_version.store(node.declared().map_or(0, |declared| declared.state.version), Relaxed);
     Ok(Runtime {
         node,
@@ -471,7 +460,7 @@ fn assemble(
     })
 }
 
-/// Does what may wait for a disk where nothing else waits for it.
+/// Runs `work` on the blocking thread pool.
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, StartError> {
     tokio::task::spawn_blocking(work).await.map_err(|error| StartError::Interrupted(error.to_string()))
 }
@@ -496,7 +485,7 @@ mod tests {
         Config::parse(text, &home.join("node.toml")).unwrap()
     }
 
-    /// What a path answers over HTTP: the status, and everything behind the head.
+    /// Sends an HTTP request, and returns the status and body.
     async fn fetch(address: SocketAddr, request: &str) -> (u16, String) {
         use tokio::io::{AsyncReadExt, AsyncWriteExt};
         let mut stream = tokio::net::TcpStream::connect(address).await.unwrap();
@@ -532,7 +521,7 @@ mod tests {
         assert!(error.to_string().contains(&taken), "{error}");
         assert_eq!(FatalError::from(error).exit.code(), 4);
         daemon.stop().await.unwrap();
-        // A process that another test starts in this moment has the port, too, until it has become another program.
+        // A process forked by another test inherits the socket until it calls exec.
         let closed = async { while tokio::net::TcpStream::connect(address).await.is_ok() {} };
         tokio::time::timeout(Duration::from_secs(20), closed).await.expect("the port is given back");
     }

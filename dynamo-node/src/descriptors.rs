@@ -7,7 +7,7 @@ use crate::store::files::cached_within;
 /// For journals, compactions, logs and listening sockets.
 const RESERVED_MAX: usize = 128;
 
-/// The most sockets of each kind.
+/// The maximum number of sockets of each kind.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Budget {
     /// Served connections, on each gateway port.

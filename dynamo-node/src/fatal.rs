@@ -13,7 +13,8 @@ pub enum Exit {
     Done,
     /// Any other failure.
     Failed,
-    /// The configuration, a certificate or a key cannot be used. A certificate may be good as soon as the clock is right.
+    /// The configuration, a certificate or a key is invalid. Correcting the clock may make a certificate
+    /// valid.
     Configuration,
     /// The data directory cannot be used, or is another node's.
     DataDirectory,
@@ -24,7 +25,7 @@ pub enum Exit {
 }
 
 impl Exit {
-    /// The number.
+    /// The numeric exit status.
     pub fn code(self) -> u8 {
         match self {
             Self::Done => 0,

@@ -27,56 +27,56 @@ use crate::clients::Operation;
 use crate::completions::Completions;
 use crate::store::Completion;
 
-/// Most entries of the queues that are told to the core before its effects are performed.
+/// The maximum number of events fed to the core before its effects are executed.
 pub(crate) const BATCH_MAX: usize = 256;
 
-/// Batches of envelopes of other nodes that wait for the core.
+/// The capacity of the peer message queue, in batches.
 const SAID_MAX: usize = 1024;
 
-/// Batches of requests that wait for the core. How many may be under way inside it is its own limit.
+/// The capacity of the request queue, in batches. The core has its own limit on requests in flight.
 const CALLS_MAX: usize = 1024;
 
-/// One thing that happened, and where its answer goes.
+/// An event for the node's task.
 #[derive(Debug)]
 pub(crate) enum NodeEvent {
     /// The store has completions for the node.
     Woken,
-    /// A dial has succeeded.
+    /// An outgoing connection was established.
     Linked { node: NodeId, connection: Connection },
-    /// That connection is lost.
+    /// The outgoing connection was lost.
     Unlinked(NodeId),
-    /// A node has connected to this one.
+    /// A peer opened an incoming connection.
     Called(NodeId),
-    /// It has begun to speak on that connection, and so means to keep it.
+    /// The peer sent its first message on an incoming connection, so that is not just a probe.
     Speaks { node: NodeId, connection: Connection },
-    /// At the address of a seed that node answers.
+    /// A node was discovered at a seed address.
     Found { node: NodeId, address: SocketAddr },
-    /// Another node says something; it was checked that it says it in its own name, and to this node.
+    /// Messages from a peer, whose sender and recipient have been validated.
     Said(Vec<Envelope>),
-    /// An observer or an administrator asks.
+    /// A status or admin request.
     Asked(Box<(Ask, ReplyTo)>),
-    /// The node shows another certificate from now on.
+    /// The node's certificate was reloaded.
     Renewed(CertificateSummary),
     /// The configuration was reloaded.
     Reconfigured(Box<dynamo_core::config::Config>),
-    /// The node is about to stop, and leaves its work to others.
+    /// The node is about to stop, and should hand its work to other nodes.
     Drain,
-    /// No more is to be taken on: what is under way is finished, then the runtime ends.
+    /// Stop accepting work, finish the requests in flight, and exit.
     Stop,
 }
 
-/// One thing that happened to a shard.
+/// An event for a shard's task.
 #[derive(Debug)]
 pub(crate) enum ShardEvent {
-    /// The store has completions for it, or the node has changed when it is due.
+    /// The store has completions for the shard, or the node's turn has changed its deadline.
     Woken,
-    /// As [`NodeEvent::Said`].
+    /// Validated messages from a peer.
     Said(Vec<Envelope>),
-    /// Clients ask.
+    /// Client requests.
     Asked(Vec<ClientAsk>),
 }
 
-/// A request of a client.
+/// A client request, with the destination of its response.
 #[derive(Debug)]
 pub(crate) struct ClientAsk {
     pub(crate) request: Request,
@@ -84,27 +84,27 @@ pub(crate) struct ClientAsk {
     pub(crate) to: ReplyTo,
 }
 
-/// How the core takes a request on.
+/// How the core admits a request.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Intake {
-    /// Unless it is overloaded.
+    /// Subject to load shedding.
     Limited,
-    /// However long the queue is.
+    /// Exempt from load shedding.
     Unlimited,
-    /// By another owner: it is a put that the store here has refused.
+    /// A put that the local store rejected, to be relayed to another owner.
     Relayed,
 }
 
-/// Who waits for an answer.
+/// The destination of a response.
 #[derive(Debug)]
 pub(crate) enum ReplyTo {
     /// A caller over QUIC.
     Link(Responder),
-    /// The same for a read or write, which is accounted to its client.
+    /// A QUIC read or write, which is accounted to its client.
     Client(Responder, Operation),
-    /// The task that joins the answers to a batch.
+    /// The task that collects the responses of a batch.
     Batch(tokio::sync::oneshot::Sender<Reply>, Operation),
-    /// A task of this process.
+    /// A gateway task in this process.
     Gateway(tokio::sync::oneshot::Sender<Reply>),
 }
 
@@ -131,12 +131,12 @@ impl ReplyTo {
     }
 }
 
-/// Answers in the protocol of whoever asked.
+/// Sends a response, encoded in the requester's protocol version.
 pub(crate) fn answer<T: Serialize>(responder: Responder, answer: &T) {
     answer_counted(responder, answer, drop);
 }
 
-/// The same, after passing the answer's size to `count`.
+/// Passes the response's encoded size to `count`, then sends it.
 pub(crate) fn answer_counted<T: Serialize>(responder: Responder, answer: &T, count: impl FnOnce(usize)) {
     let encoded = encode_for(responder.protocol(), answer);
     count(encoded.as_deref().map_or(0, <[u8]>::len));
@@ -146,16 +146,16 @@ pub(crate) fn answer_counted<T: Serialize>(responder: Responder, answer: &T, cou
     }
 }
 
-/// What the node itself is asked, by plane.
+/// A request for the node's task rather than a shard.
 #[derive(Debug)]
 pub(crate) enum Ask {
     Look(Look),
     Query(Query),
-    /// It is written down already.
+    /// Already recorded in the audit log.
     Admin(Box<(Author, AdminRequest, Asked)>),
 }
 
-/// The three queues of an inbox, from outside.
+/// The sending halves of an inbox's three queues.
 #[derive(Debug)]
 struct Senders<T> {
     done: UnboundedSender<T>,
@@ -163,10 +163,10 @@ struct Senders<T> {
     calls: Sender<T>,
 }
 
-/// Where things that happened are handed in. Cheap to clone.
+/// Routes events to the inboxes of the node and its shards. Cheap to clone.
 #[derive(Debug, Clone)]
 pub(crate) struct Dispatcher {
-    /// For what answers something that the node has asked for.
+    /// The node's unbounded queue, for completions, connection events and control events.
     pub(crate) done: UnboundedSender<NodeEvent>,
     pub(crate) shards: ShardCount,
     pub(crate) completions: Arc<Completions>,
@@ -174,18 +174,18 @@ pub(crate) struct Dispatcher {
     of_shards: Arc<[Senders<ShardEvent>]>,
 }
 
-/// The runtime has ended.
+/// The runtime has exited.
 #[derive(Debug)]
 pub(crate) struct Closed;
 
-/// The other side of the [`Dispatcher`].
+/// The receiving side of the [`Dispatcher`].
 #[derive(Debug)]
 pub(crate) struct Inboxes {
     pub(crate) node: Inbox,
     pub(crate) shards: Vec<(ShardId, Inbox<ShardEvent>)>,
 }
 
-/// What waits for one task.
+/// The receiving halves of one task's queues.
 #[derive(Debug)]
 pub(crate) struct Inbox<T = NodeEvent> {
     done: UnboundedReceiver<T>,
@@ -214,11 +214,11 @@ fn queues<T>() -> (Senders<T>, Inbox<T>) {
 }
 
 impl Dispatcher {
-    /// The store has done something. Never waits.
+    /// Delivers store completions without blocking.
     pub(crate) fn complete(&self, told: Vec<Completion>) {
         self.completions.add(told, |shard| match shard {
             Some(shard) => self.wake_shard(shard),
-            // The runtime is gone: nobody waits for completions any more.
+            // If the runtime has exited, nothing is waiting for completions.
             None => drop(self.done.send(NodeEvent::Woken)),
         });
     }
@@ -229,7 +229,7 @@ impl Dispatcher {
         }
     }
 
-    /// Hands in what another node says; waits for room.
+    /// Routes peer messages to their shards or the node, waiting for queue space.
     pub(crate) async fn say(&self, envelopes: Vec<Envelope>) -> Result<(), Closed> {
         for (shard, envelopes) in sorted(envelopes, |envelope| shard_of_body(&envelope.body, self.shards)) {
             match shard.and_then(|shard| self.of_shards.get(shard.index())) {
@@ -240,7 +240,7 @@ impl Dispatcher {
         Ok(())
     }
 
-    /// Hands in requests of clients; waits for room.
+    /// Routes client requests to their shards, waiting for queue space.
     pub(crate) async fn request(&self, asks: Vec<ClientAsk>) -> Result<(), Closed> {
         for (shard, asks) in sorted(asks, |ask| shard_of_request(&ask.request, self.shards)) {
             let senders = self.of_shards.get(shard.index()).ok_or(Closed)?;
@@ -249,19 +249,19 @@ impl Dispatcher {
         Ok(())
     }
 
-    /// Hands in what the node itself is asked; waits for room.
+    /// Queues a request for the node's task, waiting for queue space.
     pub(crate) async fn ask(&self, ask: Ask, to: ReplyTo) -> Result<(), Closed> {
         self.of_node.calls.send(NodeEvent::Asked(Box::new((ask, to)))).await.map_err(|_| Closed)
     }
 
-    /// Whether no request waits.
+    /// Whether all request queues are empty.
     pub(crate) fn has_no_calls(&self) -> bool {
         let mut rooms = self.of_shards.iter().map(|senders| senders.calls.capacity());
         self.of_node.calls.capacity() == CALLS_MAX && rooms.all(|room| room == CALLS_MAX)
     }
 }
 
-/// In groups, each in its order. Where all belong to one, nothing is moved.
+/// Groups items by key, preserving their order. If all share one key, the vector is reused.
 fn sorted<T, K: PartialEq>(mut items: Vec<T>, group_of: impl Fn(&T) -> K) -> Vec<(K, Vec<T>)> {
     let Some(first) = items.first().map(&group_of) else { return Vec::new() };
     let same = items.iter().skip(1).take_while(|item| group_of(item) == first).count();
@@ -278,7 +278,7 @@ fn sorted<T, K: PartialEq>(mut items: Vec<T>, group_of: impl Fn(&T) -> K) -> Vec
 }
 
 impl<T> Inbox<T> {
-    /// Waits for the first thing that happened. `None` once nobody can hand anything in.
+    /// Waits for the next event. Returns `None` once all senders are dropped.
     pub(crate) async fn first(&mut self) -> Option<T> {
         tokio::select! {
             biased;
@@ -288,7 +288,7 @@ impl<T> Inbox<T> {
         }
     }
 
-    /// Takes what else is there. Each queue has its turn, so that none starves.
+    /// Fills `batch` with ready events, taking from the queues round-robin so that none starves.
     pub(crate) fn rest(&mut self, batch: &mut Vec<T>) {
         while batch.len() < BATCH_MAX {
             let before = batch.len();

@@ -38,7 +38,7 @@ pub(crate) enum Unready {
     CatchingUp { compared: u32, owned: u32 },
 }
 
-/// Where a node is between its start and its stop.
+/// The node's health and shutdown state.
 #[derive(Debug)]
 pub(crate) struct Lifecycle {
     state: Mutex<State>,
@@ -53,9 +53,9 @@ struct State {
     is_draining: bool,
     /// Peers that the failure detector reports as down. A mere suspicion would make readiness flap.
     down: BTreeSet<NodeId>,
-    /// What is wrong with membership or quorums.
+    /// A membership or quorum problem, if any.
     cluster: Option<Unready>,
-    /// What is wrong with the local replica.
+    /// A problem with the local replica, if any.
     replica: Option<Unready>,
 }
 

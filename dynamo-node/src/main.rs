@@ -9,7 +9,7 @@ use dynamo_node::fatal::Exit;
 use dynamo_node::{commands, dev, stderr};
 use mimalloc::MiMalloc;
 
-/// A put allocates some hundred times on four threads, and frees on others than it allocated on.
+/// A put makes around a hundred allocations on four threads, and often frees them on a different thread.
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 

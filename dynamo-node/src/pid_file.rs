@@ -13,8 +13,8 @@ use crate::fatal::{Exit, FatalError};
 /// A process id.
 pub type Pid = i32;
 
-/// How often a claim is tried against a holder that has not said who it is: it may just be looking who holds the file
-/// ([`holder`]), or be between taking the lock and writing its number.
+/// Lock attempts while the lock holder has not written its pid. It may only be inspecting the file
+/// ([`holder`]), or be about to write it.
 const TRIES: u32 = 50;
 const RETRY_INTERVAL: Duration = Duration::from_millis(5);
 
@@ -22,22 +22,19 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(5);
 #[derive(Debug, thiserror::Error)]
 #[error("{}: {why}", .path.display())]
 pub struct ClaimError {
-    /// Which file.
     pub path: PathBuf,
-    /// What stands in the way.
     pub why: Unclaimed,
 }
 
 /// Why a pid file cannot be claimed.
 #[derive(Debug, thiserror::Error)]
 pub enum Unclaimed {
-    /// Another process has it.
+    /// Another process holds the lock.
     #[error("locked by process {pid}")]
     Held {
-        /// Which one.
         pid: Pid,
     },
-    /// Another process has it, and does not say which one it is.
+    /// Another process holds the lock, but has not written its pid.
     #[error("locked by another process")]
     HeldBySomebody,
     /// The file cannot be opened, locked or written.
@@ -56,16 +53,16 @@ impl From<ClaimError> for FatalError {
     }
 }
 
-/// This process's claim. Dropping it removes the file.
+/// A pid file locked by this process. Dropping it removes the file.
 #[derive(Debug)]
 pub struct PidFile {
     path: PathBuf,
-    /// Keeps the lock.
+    /// Holds the lock.
     _file: File,
 }
 
 impl PidFile {
-    /// Claims the file for this process; its directory must be there.
+    /// Locks the file and writes this process's pid. The directory must exist.
     pub fn claim(path: &Path) -> Result<Self, ClaimError> {
         Self::try_claim(path).map_err(|why| ClaimError { path: path.to_owned(), why })
     }
@@ -80,7 +77,7 @@ impl PidFile {
                 .mode(0o644)
                 .open(path)?;
             match file.try_lock() {
-                // Whoever had it may have removed it between the opening and the lock: then this is no longer it.
+                // The previous holder may have unlinked the file between our open and lock.
                 Ok(()) if is_still(&file, path)? => {
                     file.set_len(0)?;
                     file.write_all(format!("{}\n", std::process::id()).as_bytes())?;
@@ -102,12 +99,12 @@ impl PidFile {
 
 impl Drop for PidFile {
     fn drop(&mut self) {
-        // A leftover says nothing, as nobody has it locked.
+        // A leftover file is harmless, because it is unlocked.
         let _ = fs::remove_file(&self.path);
     }
 }
 
-/// The process that has a pid file now; `None`: nobody, or nobody who has written a number.
+/// The pid of the process that holds the lock. `None` if the file is unlocked or has no pid yet.
 pub fn holder(path: &Path) -> io::Result<Option<Pid>> {
     let mut file = match File::open(path) {
         Ok(file) => file,
@@ -139,7 +136,7 @@ fn read(file: &mut File) -> io::Result<Option<Pid>> {
 
 fn is_alive(pid: Pid) -> bool {
     let Some(pid) = rustix::process::Pid::from_raw(pid) else { return false };
-    // Somebody else's process cannot be asked, but it is there.
+    // EPERM means that the process exists, but belongs to another user.
     !matches!(rustix::process::test_kill_process(pid), Err(rustix::io::Errno::SRCH))
 }
 

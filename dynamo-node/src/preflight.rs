@@ -15,7 +15,7 @@ use crate::gateway::GatewayTls;
 use crate::pid_file::{ClaimError, Unclaimed};
 use crate::store::{self, OpenError};
 
-/// What a node would start with.
+/// The credentials and address that the node would start with.
 pub(crate) struct Checked {
     pub(crate) credentials: Credentials,
     pub(crate) gateway: GatewayTls,

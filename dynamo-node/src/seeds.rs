@@ -19,29 +19,29 @@ use tokio::time::{sleep, timeout};
 use crate::config::Seed;
 use crate::inbox::NodeEvent;
 
-/// How long a member tries the declared addresses alone before it turns to its seeds.
+/// How long a member tries only the addresses in the cluster metadata before it probes its seeds.
 const MEMBER_DELAY: Duration = Duration::from_secs(3);
 
-/// From finding a node to looking again, if it is not linked by then.
+/// The delay before probing again if a discovered node is still not connected.
 const AFTER_FOUND: Duration = Duration::from_secs(1);
 
-/// How long looking up a host's name may take.
+/// The DNS lookup timeout.
 const LOOKUP_MAX: Duration = Duration::from_secs(5);
 
-/// Whom this node reaches, as far as seeds care.
+/// The connection state that decides whether seeds are probed.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Reached {
     /// Whether this node has cluster metadata, and with it the addresses of others.
     pub(crate) is_member: bool,
-    /// To whom links stand.
+    /// The connected peers.
     pub(crate) linked: BTreeSet<NodeId>,
 }
 
 impl Reached {
-    /// Whether a seed is worth dialling at which that node answered the last time.
+    /// Whether to probe a seed, given the node that was last `found` there.
     ///
-    /// A node that waits makes itself known at every seed. So does a member, whomever else it reaches: they may be a
-    /// group that has lost the rest, or have all left the cluster.
+    /// A node waiting to join announces itself at every seed. So does a member that reaches other peers,
+    /// since those may be partitioned from the rest, or may all have left the cluster.
     fn wants(&self, found: Option<NodeId>) -> bool {
         found.is_none_or(|node| !self.linked.contains(&node))
     }
@@ -61,7 +61,7 @@ impl Drop for Seeds {
 }
 
 impl Seeds {
-    /// Begins to look; `own` are the addresses of this node itself, which are passed over.
+    /// Starts a probe task per seed. This node's `own` addresses are skipped.
     pub(crate) fn seek(
         seeds: &[Seed],
         me: NodeId,
@@ -85,17 +85,17 @@ impl Seeds {
         Self { probers: probers.collect(), reached }
     }
 
-    /// All of what is reached.
+    /// Replaces the whole connection state.
     pub(crate) fn tell(&self, now: &Reached) {
         self.reached.send_if_modified(|reached| std::mem::replace(reached, now.clone()) != *now);
     }
 
-    /// A link stands.
+    /// Records that a peer is connected.
     pub(crate) fn linked(&self, node: NodeId) {
         self.reached.send_if_modified(|reached| reached.linked.insert(node));
     }
 
-    /// It is lost.
+    /// Records that a peer is disconnected.
     pub(crate) fn unlinked(&self, node: NodeId) {
         self.reached.send_if_modified(|reached| reached.linked.remove(&node));
     }
@@ -109,24 +109,24 @@ struct Prober {
     endpoint: Endpoint,
     reached: watch::Receiver<Reached>,
     happened: UnboundedSender<NodeEvent>,
-    // Who answered the last time.
+    // The node that responded to the last successful probe.
     found: Option<NodeId>,
-    // The last failure that was logged: one line for each change, not for each dial.
+    // The last error logged, so that repeated failures produce only one line.
     last_error: String,
 }
 
 /// Why a probe found no peer.
 enum ProbeError {
-    /// Its name means nothing at present.
+    /// The host name does not resolve.
     NoAddress(String),
-    /// Nobody was reached, or nobody who will do.
+    /// The connection failed, or the certificate was rejected.
     NoLink(LinkError),
-    /// It is this node.
+    /// The seed is this node.
     Oneself,
 }
 
 impl Prober {
-    /// Until nobody wants to know any more.
+    /// Probes with backoff until the runtime exits.
     async fn seek(mut self) {
         let mut failures = 0;
         while self.is_worth_it().await {
@@ -149,7 +149,7 @@ impl Prober {
         }
     }
 
-    /// Waits until the seed is worth dialling; `false`: it never will be.
+    /// Waits until the seed needs probing. Returns `false` at shutdown.
     async fn is_worth_it(&mut self) -> bool {
         loop {
             let found = self.found;
@@ -166,7 +166,7 @@ impl Prober {
         }
     }
 
-    /// Who answers at the seed, and at which of its addresses.
+    /// Returns the node at the seed, and the address where it responded.
     async fn look(&self) -> Result<(NodeId, SocketAddr), ProbeError> {
         let mut failure = ProbeError::Oneself;
         for address in self.addresses().await?.into_iter().filter(|address| !self.own.contains(address)) {
@@ -204,7 +204,7 @@ impl Prober {
         Ok(node)
     }
 
-    /// `false` once nobody listens.
+    /// Reports a discovered node. Returns `false` if the runtime has exited.
     fn hand_in(&mut self, node: NodeId, address: SocketAddr) -> bool {
         if self.found != Some(node) || !self.last_error.is_empty() {
             tracing::info!(seed = %self.seed, peer = %node, "discovered a node at a seed address");

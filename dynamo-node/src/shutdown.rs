@@ -15,16 +15,16 @@ use crate::fatal::{Exit, FatalError};
 use crate::reload::reload;
 use crate::systemd;
 
-/// How long a node that was told to stop may go on with its start, so that it can be stopped in order.
+/// How long startup may continue after a stop signal, so that the node can then shut down gracefully.
 const START_MAX: Duration = Duration::from_secs(5);
 
-/// How long stopping may take in all. Shorter than any service manager's timeout, and longer than it ever takes with a
-/// disk that answers.
+/// The overall shutdown timeout. It is shorter than a service manager's, and longer than a shutdown with a
+/// responsive disk.
 const STOP_MAX: Duration = Duration::from_secs(35);
 
-/// The signals that a node knows.
+/// Handlers for SIGTERM, SIGINT and SIGHUP.
 ///
-/// To be listened for before the node starts, so that one that comes early is neither lost nor deadly.
+/// Install them before starting the node, so that an early signal is neither lost nor fatal.
 #[derive(Debug)]
 pub struct Signals {
     terminate: Signal,
@@ -34,7 +34,7 @@ pub struct Signals {
 }
 
 impl Signals {
-    /// Listens from now on. Must be called within a tokio runtime.
+    /// Installs the handlers. Requires a tokio runtime.
     pub fn listen() -> Result<Self, FatalError> {
         let listen = |kind| signal(kind).map_err(|error| no_signals(&error));
         Ok(Self {
@@ -45,7 +45,7 @@ impl Signals {
         })
     }
 
-    /// What a start comes to; `None`: the node was told to stop, and its start took too long to wait for its end.
+    /// Awaits `start`. Returns `None` if a stop signal arrived and startup then timed out.
     pub async fn unless_stopped<T>(&mut self, start: impl Future<Output = T>) -> Option<T> {
         let mut start = pin!(start);
         tokio::select! {
@@ -61,7 +61,7 @@ impl Signals {
         started.ok()
     }
 
-    /// Runs the daemon until it is told to stop, or cannot go on.
+    /// Runs the daemon until a stop signal or a fatal error.
     ///
     /// SIGTERM and SIGINT stop it. SIGHUP reloads its configuration and certificates.
     pub async fn run(mut self, mut daemon: Daemon) -> Result<(), FatalError> {

@@ -24,7 +24,8 @@ const PAUSE: Duration = Duration::from_millis(10);
 
 /// The process-wide queue.
 static STANDARD_ERROR: LazyLock<Arc<Lines>> = LazyLock::new(|| {
-    // Not through the standard library's handle: that is locked while it waits for a reader, and others would wait too.
+    // Use a duplicate descriptor: `io::Stderr` holds its lock during a blocked write, which would block other
+    // threads.
     match io::stderr().as_fd().try_clone_to_owned() {
         Ok(own) => Lines::start(File::from(own)),
         Err(_) => Lines::start(io::stderr()),
@@ -41,7 +42,7 @@ pub fn finish() {
     STANDARD_ERROR.finish(FLUSH_TIMEOUT);
 }
 
-/// Writes to standard error, and neither waits nor fails.
+/// A writer for standard error that never blocks or fails.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct StandardError;
 
@@ -68,7 +69,7 @@ pub fn write_last(text: &str) {
 /// Formats a log line without going through `tracing`.
 pub(crate) fn stamped(level: &str, text: &str) -> String {
     let mut line = String::new();
-    // A clock that cannot be told is no reason to say nothing.
+    // If the time cannot be formatted, log the line without it.
     let _ = SystemTime.format_time(&mut Writer::new(&mut line));
     if JSON.is_completed() {
         return format!("{}\n", serde_json::json!({ "timestamp": line, "level": level, "message": text }));
@@ -76,7 +77,7 @@ pub(crate) fn stamped(level: &str, text: &str) -> String {
     line + &format!(" {level:>5} {text}\n")
 }
 
-/// Lines that wait to be written.
+/// The queue shared with the writer thread.
 #[derive(Debug, Default)]
 struct Lines {
     queue: Mutex<Queue>,
@@ -94,7 +95,7 @@ struct Queue {
 #[derive(Debug)]
 enum Waiting {
     Line(Vec<u8>),
-    /// So many lines were dropped here.
+    /// The number of lines dropped at this position.
     Gap(u64),
 }
 
@@ -104,7 +105,7 @@ impl Lines {
         let lines = Arc::new(Self::default());
         let its = Arc::clone(&lines);
         let sink = Sink { out, lost: 0, reason: String::new(), is_torn: false };
-        // Without a thread nothing is written: a process that gets none has no way to say so that could not hold it up.
+        // If the thread cannot be spawned, nothing is logged: there is no non-blocking way to report that.
         let _ = thread::Builder::new().name("log".into()).spawn(move || its.run(sink));
         lines
     }
@@ -138,7 +139,7 @@ impl Lines {
         drop(self.changed.wait_timeout_while(self.lock(), limit, is_busy));
     }
 
-    /// Until the process ends.
+    /// Writes queued lines until the process exits.
     fn run(&self, mut sink: Sink<impl Write>) {
         loop {
             match self.next() {
@@ -148,7 +149,7 @@ impl Lines {
         }
     }
 
-    /// The next that waits; the one before is written.
+    /// Marks the previous entry as written, and waits for the next.
     fn next(&self) -> Waiting {
         let mut queue = self.lock();
         queue.is_writing = false;
@@ -170,14 +171,14 @@ impl Lines {
     }
 }
 
-/// Where lines go, and what was lost on the way.
+/// The output stream, with its count of dropped lines.
 struct Sink<W> {
     out: W,
-    /// Lines that were dropped and are not told of yet.
+    /// Dropped lines that have not been reported yet.
     lost: u64,
-    /// Why the last of them was.
+    /// Why the last line was dropped.
     reason: String,
-    /// Whether the last line is there without its end.
+    /// Whether the last line was only partly written.
     is_torn: bool,
 }
 
@@ -192,7 +193,7 @@ impl<W: Write> Sink<W> {
     fn gap(&mut self, lines: u64) {
         self.lost += lines;
         "standard error was blocked".clone_into(&mut self.reason);
-        // Tried again with the next line.
+        // Retried with the next line.
         let _ = self.report_dropped();
     }
 
@@ -235,10 +236,10 @@ mod tests {
 
     use super::*;
 
-    /// Far longer than anything here takes.
+    /// Far longer than any of these tests takes.
     const TIMEOUT: Duration = Duration::from_mins(1);
 
-    /// A reader that takes something only when it is let.
+    /// A sink whose writes block until the test supplies their result.
     struct Reader {
         let_through: Receiver<io::Result<usize>>,
         taken: Sender<String>,
@@ -266,7 +267,7 @@ mod tests {
         let (lines, gate, read) = lines();
         let long = "x".repeat(BYTES_MAX / 4 - 1) + "\n";
         lines.write(b"first\n");
-        // The first is on its way, and no more of those that wait.
+        // Wait until the writer has dequeued the first line.
         while !lines.lock().waiting.is_empty() {
             thread::yield_now();
         }
@@ -287,7 +288,7 @@ mod tests {
     fn lines_that_cannot_be_written_are_counted_until_one_goes_through() {
         let (lines, gate, read) = lines();
         let full = || Err(ErrorKind::StorageFull.into());
-        // Half of the first fits; then neither the rest nor what is said of the second.
+        // Half of the first line fits. The rest fails, and so does the drop report before the second line.
         for answer in [Ok(2), full(), full()] {
             gate.send(answer).unwrap();
         }

@@ -26,7 +26,7 @@ pub(crate) fn notify(states: &[NotifyState<'_>]) {
     }
 }
 
-/// Replaces `sd_notify::notify`, which takes the name of an abstract socket (`@name`) for a path.
+/// Replaces `sd_notify::notify`, which treats an abstract socket name (`@name`) as a path.
 fn send(socket: &OsStr, states: &[NotifyState<'_>]) -> io::Result<()> {
     let address = match socket.as_encoded_bytes() {
         #[cfg(target_os = "linux")]

@@ -9,7 +9,7 @@ use shared::wire::control::{AdminRequest, Received};
 
 use super::{Asked, Caller, Event, Refusal, describe};
 
-/// A longer request is noted in words only; thousands of changes fit.
+/// A larger request is logged as text only, without JSON. Thousands of staged changes fit.
 const REQUEST_BYTES_MAX: usize = 128 * 1024;
 
 /// Longest description of a request, in characters.
@@ -37,17 +37,17 @@ pub(super) fn of_caller(kind: AuditKind, what: String, caller: &Caller) -> Event
     Event { who, serial, from: Some(caller.from.to_string()), ..event(kind, what) }
 }
 
-/// Something about the audit itself.
+/// An informational event with no caller.
 pub(super) fn note(words: String) -> Event {
     event(AuditKind::Note, words)
 }
 
-/// Something that a caller reports.
+/// An informational event reported by a caller.
 pub(super) fn note_by(caller: &Caller, what: String) -> Event {
     of_caller(AuditKind::Note, what, caller)
 }
 
-/// An administrator's request.
+/// The event logged before an admin request runs.
 pub(super) fn asked(
     caller: &Caller,
     admin: &AdminRequest,
@@ -76,7 +76,7 @@ pub(super) fn clipped(mut words: String) -> String {
     words
 }
 
-/// What came of it.
+/// The event for the result of an admin request.
 pub(super) fn answered(asked: Asked, result: &AdminResult, state_after: u64) -> Event {
     let (outcome, detail, version) = match result {
         Ok(done) => ("done", done_text(done), version_of(done)),
@@ -85,7 +85,7 @@ pub(super) fn answered(asked: Asked, result: &AdminResult, state_after: u64) -> 
     Event {
         kind: AuditKind::Answered,
         of: Some(asked.sequence),
-        // Another member may have made the change; this node may not have heard of the version yet.
+        // If another member made the change, this node may not have the new version yet.
         state_after: Some(state_after.max(version)),
         outcome: Some(outcome.to_owned()),
         detail: Some(detail),
@@ -93,7 +93,7 @@ pub(super) fn answered(asked: Asked, result: &AdminResult, state_after: u64) -> 
     }
 }
 
-/// Something that was rejected; `times` says how often, if it was coalesced.
+/// The event for a refusal. `times` is the repeat count if it was coalesced.
 pub(super) fn refused(refusal: Refusal, from: String, times: Option<u64>) -> Event {
     let Refusal { caller, what, code, reason } = refusal;
     Event {
@@ -105,7 +105,7 @@ pub(super) fn refused(refusal: Refusal, from: String, times: Option<u64>) -> Eve
     }
 }
 
-/// Refusals of which only the number is known.
+/// The event for refusals that were only counted.
 pub(super) fn refused_many(times: u64) -> Event {
     let words = "too many to record individually".to_owned();
     Event {
@@ -121,7 +121,7 @@ pub(super) fn deleted_often(who: Option<String>, bucket: &Name, times: u64) -> E
     Event { who, times: Some(times), ..note(format!("delete many keys from bucket {bucket}")) }
 }
 
-/// Which version of the cluster metadata it led to; zero: it is no change of it.
+/// The cluster metadata version that the request produced, or 0 if it does not change the metadata.
 fn version_of(done: &Done) -> u64 {
     match done {
         Done::Initialised { version }

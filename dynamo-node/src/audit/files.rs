@@ -15,32 +15,32 @@ use std::time::{Duration, Instant};
 
 use shared::wire::audit::Chain;
 
-/// A file that is longer is numbered, and another begun: some ten thousand lines, read at a start in no time.
+/// The rotation size. It holds tens of thousands of lines, which are quick to verify at startup.
 pub(super) const FILE_BYTES_MAX: u64 = 8 * 1024 * 1024;
 
-/// How long an earlier life of this node may take to let go of the file.
+/// How long to wait for the node's previous process to release the file lock.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 
-/// What is looked at, from the end of a file, to find its last line; no line is nearly so long.
+/// How much of a file's tail is read to find its last line. Lines are far shorter.
 const END_BYTES: u64 = 1024 * 1024;
 
-/// The directory, and how long a file in it may grow.
+/// The audit log's directory and rotation size.
 #[derive(Debug)]
 pub(super) struct Files {
     dir: PathBuf,
     pub(super) bytes_max: u64,
 }
 
-/// The newest file, locked, and what was found in it.
+/// The active file, locked and recovered.
 #[derive(Debug)]
 pub(super) struct Found {
     pub(super) file: File,
-    /// Bytes in whole lines.
+    /// The length in bytes, which covers only complete lines.
     pub(super) length: u64,
-    /// To be gone on with.
+    /// The hash chain up to the last line.
     pub(super) chain: Chain,
-    /// What somebody should know, in words.
+    /// Descriptions of any corruption found during recovery.
     pub(super) findings: Vec<String>,
 }
 
@@ -49,7 +49,6 @@ impl Files {
         Self { dir, bytes_max }
     }
 
-    /// The newest file.
     pub(super) fn newest(&self) -> PathBuf {
         self.dir.join("audit.jsonl")
     }
@@ -58,13 +57,13 @@ impl Files {
         self.dir.join(format!("audit.{number:06}.jsonl"))
     }
 
-    /// Every file with lines, the oldest first.
+    /// The rotated files and the active file, oldest first.
     pub(super) fn in_order(&self) -> io::Result<Vec<PathBuf>> {
         let numbers = self.numbers()?;
         Ok(numbers.into_iter().map(|number| self.numbered(number)).chain([self.newest()]).collect())
     }
 
-    /// The numbers of the files that are no longer the newest, in order.
+    /// The numbers of the rotated files, in ascending order.
     pub(super) fn numbers(&self) -> io::Result<Vec<u64>> {
         let mut numbers = Vec::new();
         for entry in fs::read_dir(&self.dir)? {
@@ -76,7 +75,7 @@ impl Files {
         Ok(numbers)
     }
 
-    /// Opens the newest file, sets aside what is not whole, and follows its chain.
+    /// Opens the active file, quarantines a torn last line, and verifies the hash chain.
     pub(super) fn open(&self) -> io::Result<Found> {
         let mut file = self.open_newest()?;
         let mut bytes = Vec::new();
@@ -109,7 +108,7 @@ impl Files {
         Ok(Found { file, length, chain, findings })
     }
 
-    /// The newest file becomes one of the numbered ones; its new name.
+    /// Renames the active file to the next number, and returns its new name.
     pub(super) fn number_newest(&self) -> io::Result<String> {
         let number = self.numbers()?.last().map_or(1, |last| last + 1);
         let numbered = self.numbered(number);
@@ -118,7 +117,7 @@ impl Files {
         Ok(numbered.display().to_string())
     }
 
-    /// The newest file, made if it is missing, at its end; nobody else may write it.
+    /// Opens or creates the active file for appending, with an exclusive lock.
     pub(super) fn open_newest(&self) -> io::Result<File> {
         let path = self.newest();
         let is_new = !path.exists();
@@ -141,7 +140,7 @@ impl Files {
         Ok(file)
     }
 
-    /// The chain up to the newest file, out of the last line before it.
+    /// Restores the hash chain from the end of the last rotated file.
     fn chain_before(&self) -> io::Result<Chain> {
         let mut chain = Chain::default();
         if let Some(&last) = self.numbers()?.last() {
@@ -150,7 +149,7 @@ impl Files {
             file.seek(SeekFrom::Start(length.saturating_sub(END_BYTES)))?;
             let mut end = Vec::new();
             file.read_to_end(&mut end)?;
-            // Whatever is wrong with that one was reported when it was the newest.
+            // Any corruption in this file was reported while it was active.
             lines_of(&end).for_each(|line| drop(chain.follow(line)));
         }
         Ok(chain)
@@ -170,7 +169,7 @@ impl Files {
     }
 }
 
-/// Lines without their ends.
+/// Splits `bytes` into non-empty lines, without newlines.
 pub(super) fn lines_of(bytes: &[u8]) -> impl DoubleEndedIterator<Item = &[u8]> {
     let bytes = bytes.strip_suffix(b"\n").unwrap_or(bytes);
     bytes.split(|&byte| byte == b'\n').filter(|line| !line.is_empty())

@@ -9,7 +9,7 @@ use shared::wire::audit::{AuditEntry, Chain};
 use super::files::{Files, Found};
 use super::{Event, events};
 
-/// What writes. After an error the files are looked at again before anything more is written.
+/// Appends to the audit log. After an error, it runs recovery again before the next write.
 #[derive(Debug)]
 pub(super) struct Log {
     files: Arc<Files>,
@@ -17,12 +17,12 @@ pub(super) struct Log {
 }
 
 impl Log {
-    /// The files are opened with the first lines.
+    /// The files are opened on the first append.
     pub(super) fn new(files: Arc<Files>) -> Self {
         Self { files, found: None }
     }
 
-    /// Appends lines and syncs them; their numbers. An error leaves none of them behind.
+    /// Appends and syncs the events, and returns their sequence numbers. On error, none of them is kept.
     pub(super) fn append(&mut self, events: Vec<Event>) -> io::Result<Vec<u64>> {
         if self.found.is_none() {
             self.reopen()?;
@@ -31,7 +31,7 @@ impl Log {
         self.write(events)
     }
 
-    /// What is found to be wrong is reported, here and in the audit itself.
+    /// Runs recovery, and reports corruption in both the node's log and the audit log.
     pub(super) fn reopen(&mut self) -> io::Result<()> {
         let mut found = self.files.open()?;
         let findings = std::mem::take(&mut found.findings);
@@ -60,7 +60,7 @@ impl Log {
         let (text, numbers) = lines(&mut found.chain, events)?;
         let written = found.file.write_all(&text).and_then(|()| found.file.sync_data());
         if let Err(error) = written {
-            // What is there of it is taken back, so that it is not half there; if that fails too, it is set aside later.
+            // Roll back a partial write. If that fails too, the next recovery quarantines the torn line.
             let _ = found.file.set_len(found.length);
             return Err(error);
         }
@@ -70,7 +70,7 @@ impl Log {
     }
 }
 
-/// The lines of these events, each with its end, and their numbers.
+/// Encodes the events as newline-terminated lines, and returns them with their sequence numbers.
 fn lines(chain: &mut Chain, events: Vec<Event>) -> io::Result<(Vec<u8>, Vec<u64>)> {
     let (mut text, mut numbers) = (Vec::new(), Vec::new());
     let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();

@@ -42,23 +42,21 @@ use files::Files;
 use log::Log;
 use writer::{AuditWriter, Job};
 
-/// What stands in a line.
+/// The payload of one audit log line.
 pub(crate) type Event = AuditEvent<serde_json::Value>;
 
 /// Capacity of the refusal queue. Further refusals are only counted.
 const REFUSALS_WAITING_MAX: usize = 4096;
 
-/// The audit could not be written.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("cannot write the audit log: {0}")]
 pub(crate) struct AuditError(String);
 
-/// Who asks, and from where.
+/// The identity and address of a request's sender.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Caller {
-    /// Role and name in the certificate, and its serial number; `None`: nobody that is known.
+    /// The certificate's role and name, and its serial number. `None` if the caller is unauthenticated.
     pub(crate) known: Option<(String, String)>,
-    /// The address.
     pub(crate) from: SocketAddr,
 }
 
@@ -68,33 +66,33 @@ impl Caller {
     }
 }
 
-/// A request that is written down, and waits for its answer.
+/// A logged request whose result has not been logged yet.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Asked {
     sequence: u64,
     event: Box<Event>,
 }
 
-/// Something that was rejected.
+/// A rejected connection or request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Refusal {
     pub(crate) caller: Caller,
-    /// What was tried, in words.
+    /// A description of the attempted action.
     pub(crate) what: String,
-    /// A stable name.
+    /// A stable error code.
     pub(crate) code: String,
-    /// Why, in words.
     pub(crate) reason: String,
 }
 
-/// The audit of a node that runs.
+/// Owns the audit log's writer thread.
 #[derive(Debug)]
 pub(crate) struct Audit {
     auditor: Auditor,
     writer: JoinHandle<()>,
 }
 
-/// What hands events in. Cheap to clone; when the last is dropped, what was handed in is still written.
+/// A cheaply cloned handle for submitting events. Queued events are still written after the last handle is
+/// dropped.
 #[derive(Debug, Clone)]
 pub(crate) struct Auditor {
     jobs: Sender<Job>,
@@ -102,22 +100,24 @@ pub(crate) struct Auditor {
     files: Arc<Files>,
 }
 
-/// Refusals on their way.
+/// Counts the refusals queued for the writer.
 #[derive(Debug, Default)]
 struct Backlog {
     waiting: AtomicUsize,
-    /// Those that were too many.
+    /// Refusals whose details were dropped because a queue was full.
     lost: AtomicU64,
 }
 
 impl Audit {
-    /// Opens the audit in that directory, checks the newest file, and notes this start in words of its own. Waits for the disk.
+    /// Opens the audit log in `dir`, verifies the active file, and logs the `start` message. Blocks on the
+    /// disk.
     pub(crate) fn open(dir: &Path, start: &str) -> io::Result<Self> {
         let files = Arc::new(Files::new(dir.to_owned(), files::FILE_BYTES_MAX));
         let mut log = Log::new(Arc::clone(&files));
         match log.append(vec![events::note(start.to_owned())]) {
             Err(error) if is_full(&error) => {
-                // Data can be read all the same, and room be made; until then nothing is changed.
+                // Start anyway, so that data can be read and space freed. Admin changes are refused until
+                // then.
                 tracing::error!(%error, "cannot write the audit log; administrative changes will be refused");
             }
             noted => drop(noted?),
@@ -135,7 +135,7 @@ impl Audit {
 
     /// Writes all pending events and counts, then stops the thread. Blocks on the disk.
     pub(crate) fn close(self) {
-        // A thread that has ended already has nothing left to write.
+        // If the thread has already exited, there is nothing left to write.
         let _ = self.auditor.jobs.send(Job::Close);
         if self.writer.join().is_err() {
             tracing::error!("audit log writer thread panicked");
@@ -148,7 +148,7 @@ fn is_full(error: &io::Error) -> bool {
 }
 
 impl Auditor {
-    /// Writes an administrator's request down. Once this is done it is on the disk.
+    /// Logs an admin request, and returns once the entry is synced.
     pub(crate) async fn asked(
         &self,
         caller: &Caller,
@@ -158,14 +158,14 @@ impl Auditor {
     ) -> Result<Asked, AuditError> {
         let event = events::asked(caller, admin, state_before, state);
         let (written, when_written) = oneshot::channel();
-        // Whoever asked may have gone meanwhile.
+        // The caller may have been cancelled.
         self.write(event.clone(), move |sequence| drop(written.send(sequence)));
         let sequence =
             when_written.await.unwrap_or_else(|_| Err(AuditError("the writer thread has exited".into())))?;
         Ok(Asked { sequence, event: Box::new(event) })
     }
 
-    /// Writes down what came of it, and then does what is to follow: when `then` runs, it is on the disk, or cannot be.
+    /// Logs the result of an admin request. Calls `then` once the entry is synced or the write has failed.
     pub(crate) fn answered(
         &self,
         asked: Asked,
@@ -175,19 +175,19 @@ impl Auditor {
     ) {
         self.write(events::answered(asked, result, state_after), move |written| {
             if let Err(error) = written {
-                // The change is made: keeping that from its administrator would not unmake it.
+                // The change is already applied, so the administrator still gets the response.
                 tracing::error!(%error, "administrative change applied, but its result is missing from the audit log");
             }
             then();
         });
     }
 
-    /// Writes down something that happened; never waits.
+    /// Logs an informational event without blocking.
     pub(crate) fn note(&self, words: String) {
         self.write(events::note(words), drop);
     }
 
-    /// The same for something that a caller reports. `then` runs on the writer thread, and may block.
+    /// Logs an event reported by a caller. `then` runs on the writer thread, and may block.
     pub(crate) fn note_by(&self, caller: &Caller, what: String, then: impl FnOnce() + Send + 'static) {
         self.write(events::note_by(caller, what), move |_| then());
     }
@@ -199,17 +199,17 @@ impl Auditor {
             self.uncounted(1);
             return;
         }
-        // The thread is gone only when the node ends.
+        // The writer thread exits only at shutdown.
         let _ = self.jobs.send(Job::Refusal(refusal));
     }
 
-    /// So many refusals of which no more is known.
+    /// Counts refusals whose details were dropped.
     pub(crate) fn uncounted(&self, count: u64) {
         self.backlog.lost.fetch_add(count, Relaxed);
         let _ = self.jobs.send(Job::Lost);
     }
 
-    /// Lines after that one, at most so many, and as many bytes as fit into an answer.
+    /// Reads up to `limit` lines after sequence number `after`, within the size limit of a response.
     pub(crate) async fn read(&self, after: u64, limit: u32) -> io::Result<Vec<AuditLine>> {
         let files = Arc::clone(&self.files);
         let read = tokio::task::spawn_blocking(move || pages::page(&files, after, limit));

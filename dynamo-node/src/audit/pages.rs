@@ -8,18 +8,18 @@ use shared::wire::audit::{AuditLine, sequence_of};
 
 use super::files::{Files, lines_of};
 
-/// Most lines of one page, whatever is asked for.
+/// Caps the page size that a caller can request.
 const LINES_MAX: u32 = 1000;
 
-/// Bytes after which a page ends; far below the longest answer.
+/// The size at which a page ends, well below the response size limit.
 const PAGE_BYTES: usize = 512 * 1024;
 
-/// Lines after that one, at most so many.
+/// Reads up to `limit` lines after sequence number `after`.
 pub(super) fn page(files: &Files, after: u64, limit: u32) -> io::Result<Vec<AuditLine>> {
     loop {
         let numbers = files.numbers()?;
         let page = read(files, after, limit)?;
-        // A file that was numbered meanwhile may have been passed over.
+        // Retry after a concurrent rotation, which may have made the read skip a file.
         if files.numbers()? == numbers {
             return Ok(page);
         }
@@ -40,14 +40,14 @@ fn read(files: &Files, after: u64, limit: u32) -> io::Result<Vec<AuditLine>> {
                 return Ok(page);
             }
             bytes += line.len();
-            // A corrupt line may hold anything; its hash will tell, however it is shown.
+            // A corrupt line may not be UTF-8. Its hash check still fails after the lossy conversion.
             page.push(AuditLine { sequence, text: String::from_utf8_lossy(line).into_owned() });
         }
     }
     Ok(page)
 }
 
-/// The files that may hold lines after that one, the oldest first.
+/// The files that may hold lines after sequence number `after`, oldest first.
 fn relevant(files: &Files, after: u64) -> io::Result<Vec<PathBuf>> {
     let mut relevant = Vec::new();
     for path in files.in_order()?.into_iter().rev() {
@@ -62,11 +62,11 @@ fn relevant(files: &Files, after: u64) -> io::Result<Vec<PathBuf>> {
     Ok(relevant)
 }
 
-/// What stands in a file, without a line that is being written at this moment.
+/// Reads a file, omitting a last line that is still being written.
 fn whole_lines(path: &Path) -> io::Result<Vec<u8>> {
     let mut bytes = match fs::read(path) {
         Ok(bytes) => bytes,
-        // It is being numbered.
+        // The file is being rotated.
         Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
         Err(error) => return Err(error),
     };

@@ -29,7 +29,7 @@ impl Fixture {
         self.files(0).newest()
     }
 
-    /// Starts the audit, has these notes written, and closes it.
+    /// Opens the log, appends the notes, and closes it.
     fn write(&self, notes: &[&str]) {
         let mut log = Log::new(self.files(files::FILE_BYTES_MAX));
         log.reopen().unwrap();
@@ -43,7 +43,7 @@ impl Fixture {
         lines.iter().filter_map(|line| serde_json::from_str(&line.text).ok()).collect()
     }
 
-    /// What the notes say, and whether the chain holds.
+    /// Returns the text of each entry, and whether the hash chain is intact.
     fn read(&self) -> (Vec<String>, bool) {
         let mut chain = Chain::default();
         let lines = pages::page(&self.files(0), 0, 1000).unwrap();
@@ -140,7 +140,7 @@ fn full_files_are_numbered_and_the_chain_goes_on_over_them_and_over_starts() {
     assert_eq!(pages::page(&fixture.files(0), 15, 2).unwrap(), []);
     assert_eq!(pages::page(&fixture.files(0), u64::MAX, 2).unwrap(), []);
 
-    // The newest file is new: its first line still has to follow the last of the file before.
+    // After a rotation, the first line of the new file must chain to the last line of the previous one.
     fixture.files(0).number_newest().unwrap();
     fixture.write(&["after"]);
     assert!(fixture.read().1);

@@ -11,26 +11,25 @@ use super::coalesce::Coalescer;
 use super::log::Log;
 use super::{AuditError, Backlog, Event, Refusal};
 
-/// Most jobs that are done with one sync.
+/// The maximum number of jobs per sync.
 const BATCH_MAX: usize = 256;
 
 /// The line number of an event that was only counted. Real ones start at 1.
 pub(super) const COALESCED: u64 = 0;
 
-/// Told what became of an event: its line's number, once it is on the disk.
+/// A callback that receives the event's sequence number once it is synced, or the write error.
 pub(super) type Done = Box<dyn FnOnce(Result<u64, AuditError>) + Send>;
 
-/// What is to be done.
 pub(super) enum Job {
-    /// Write this.
+    /// Writes an event.
     Write { event: Box<Event>, done: Done },
-    /// Write this, or count it if its caller deletes from the bucket very often.
+    /// Writes a mass deletion, or only counts it if the caller deletes from this bucket very often.
     Deletion { bucket: Name, event: Box<Event>, done: Done },
-    /// Count this, or write it if it is the first of its kind.
+    /// Writes the first refusal of its kind, and counts repeats.
     Refusal(Refusal),
-    /// The backlog says how many refusals were lost.
+    /// Collects the count of dropped refusals from the backlog.
     Lost,
-    /// Write everything and end.
+    /// Flushes everything and exits.
     Close,
 }
 
@@ -55,7 +54,7 @@ impl AuditWriter {
         }
     }
 
-    /// Until it is told to end, or nobody is left who could tell it anything.
+    /// Runs until `Job::Close` arrives or all senders are dropped.
     pub(super) fn keep(mut self) {
         while !self.is_closing {
             let jobs = self.next();
@@ -63,7 +62,7 @@ impl AuditWriter {
         }
     }
 
-    /// What there is to do; nothing, when a window of refusals is over.
+    /// Waits for the next batch of jobs. Returns an empty batch when the coalescing window ends.
     fn next(&mut self) -> Vec<Job> {
         let first = match self.coalescer.deadline() {
             None => self.inbox.recv().map_err(|_| RecvTimeoutError::Disconnected),

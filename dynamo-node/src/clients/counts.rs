@@ -1,4 +1,4 @@
-//! Traffic and latency in a fixed size.
+//! Fixed-size traffic counters and latency histogram.
 
 use shared::id::BucketId;
 use shared::wire::clients::Traffic;

@@ -16,7 +16,7 @@ pub(super) const LABELS_MAX: usize = 128;
 /// After this long without traffic, a credential's metrics may be dropped for another's.
 const LABEL_IDLE_MS: u64 = 600_000;
 
-/// So many bytes weigh as much as a request, in deciding which clients stay tracked.
+/// The number of bytes that weigh as much as one request when choosing which clients stay tracked.
 const BYTES_PER_REQUEST: u64 = 16 << 10;
 
 #[derive(Debug, Default)]
@@ -25,7 +25,8 @@ pub(super) struct Ledger {
     pub(super) errors: Top<(ClientId, ErrorKey), u64>,
     pub(super) ports: BTreeMap<Port, PortCounts>,
     pub(super) tokens_used: BTreeMap<Name, u64>,
-    /// With the uptime at the last use. Separate from `clients`, whose evictions Prometheus would see as traffic.
+    /// Traffic per metric label, with the uptime at its last use. Separate from `clients`, whose evictions
+    /// Prometheus would see as traffic.
     pub(super) labelled: BTreeMap<(Port, Credential), (Traffic, u64)>,
     pub(super) refused_commands: BTreeMap<&'static str, u64>,
 }

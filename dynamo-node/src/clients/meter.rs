@@ -26,7 +26,7 @@ const COORDINATED: [&str; 7] = [
     "siblings-too-large",
 ];
 
-/// What errors are counted by. The strings are static, so nothing that a client sent can end up in them.
+/// The key that errors are grouped by. The strings are static, so they cannot contain client input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ErrorKey {
     pub(crate) code: &'static str,
@@ -40,7 +40,7 @@ impl ErrorKey {
     }
 }
 
-/// What `CLIENT LIST` shows.
+/// The connection state shown by `CLIENT LIST`.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RedisSession {
     pub(crate) id: u64,
@@ -50,7 +50,7 @@ pub(crate) struct RedisSession {
     pub(crate) command: Option<&'static str>,
 }
 
-/// A connection, and what it did since the last flush.
+/// A connection's identity, and its counters since the last flush.
 #[derive(Debug)]
 pub(crate) struct Tally {
     pub(crate) id: ClientId,
@@ -119,17 +119,18 @@ impl Meter {
         lock(&self.tally)
     }
 
-    /// Further requests count for this credential.
+    /// Attributes subsequent requests to `credential`.
     pub(crate) fn identify(&self, credential: Credential) {
         let mut tally = self.tally();
-        // Bytes without a request are the start of the one that has brought the credential.
+        // If no request has been counted, the bytes so far belong to the request that carries this
+        // credential.
         if tally.id.credential != credential && tally.counts.traffic.requests > 0 {
             self.clients.flush(&mut tally, self.clients.now());
         }
         tally.id.credential = credential;
     }
 
-    /// The same without an allocation if nothing changes.
+    /// Like `identify`, but does not allocate if the credential is unchanged.
     pub(crate) fn identify_token(&self, name: &Name) {
         if !matches!(&self.tally().id.credential, Credential::Token(known) if known == name) {
             self.identify(Credential::Token(name.clone()));

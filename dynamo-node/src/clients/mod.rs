@@ -46,7 +46,7 @@ use self::window::Moment;
 use crate::clocks::wall;
 use crate::descriptors::Budget;
 
-/// Everything that the node knows about its clients.
+/// The node's client accounting, rate limiters and slow log.
 #[derive(Debug)]
 pub(crate) struct Clients {
     pub(crate) slow_log: SlowLog,
@@ -105,7 +105,7 @@ impl Clients {
         }
     }
 
-    /// Moves the tallies of all open connections to the ledger, and shows each to `visit`.
+    /// Flushes the tallies of all open connections to the ledger, and calls `visit` with each.
     pub(crate) fn collect(&self, mut visit: impl FnMut(&Tally)) {
         let (tallies, now): (Vec<_>, _) = (lock(&self.connections).values().cloned().collect(), self.now());
         for tally in tallies {

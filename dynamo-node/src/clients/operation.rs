@@ -14,14 +14,14 @@ use shared::wire::slowlog::{SlowRequest, Timing};
 use super::{ErrorKey, Meter};
 use crate::clocks::wall;
 
-/// The slow log keeps this much of a key.
+/// The slow log truncates keys to this length.
 const KEY_BYTES_MAX: usize = 128;
 
 pub(crate) fn error_code(failure: &Failure) -> &'static str {
     if failure.is_over_quota() { code::OVER_QUOTA } else { failure.code() }
 }
 
-/// The answer, which a script does not have, or an error code.
+/// The response (`None` for a script), or an error code.
 type Ended<'a> = Result<Option<&'a Answer>, &'static str>;
 
 #[derive(Debug)]
@@ -53,7 +53,7 @@ impl Operation {
         Some(Self { meter: Arc::clone(meter), began, name, bucket, key: key.cloned(), value_bytes })
     }
 
-    /// A script, whose reads and writes are also timed by themselves.
+    /// Starts timing a script. Its reads and writes are also timed individually.
     pub(crate) fn begin_script(meter: &Arc<Meter>, bucket: Option<BucketId>, key: Option<Key>) -> Self {
         Self { meter: Arc::clone(meter), began: Instant::now(), name: "script", bucket, key, value_bytes: 0 }
     }
@@ -74,7 +74,7 @@ impl Operation {
         timing: Option<Timing>,
         bytes_out: usize,
     ) {
-        // The client library continues these, here or at another node.
+        // The client library retries these, on this node or another.
         let is_redirect = matches!(
             result,
             Ok(Answer::Outranked(_))

@@ -1,4 +1,4 @@
-//! The answer to `Query::Clients`.
+//! Builds the response to `Query::Clients`.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

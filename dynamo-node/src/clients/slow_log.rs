@@ -12,10 +12,11 @@ use super::lock;
 
 const LATEST_MAX: usize = 1_024;
 
-/// Beyond so many in one second, only those that rank among its slowest are described. An overloaded node has no time for more.
+/// Beyond this many in one second, a request is recorded only if it is among that second's slowest. This
+/// bounds the cost on an overloaded node.
 const PER_SECOND_MAX: usize = 128;
 
-/// The history has so many entries for each of so many seconds that had any.
+/// The history keeps `SLOWEST_MAX` entries for each of the last `SECONDS_MAX` seconds that had any.
 const SLOWEST_MAX: usize = 3;
 const SECONDS_MAX: usize = 900;
 

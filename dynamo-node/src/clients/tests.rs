@@ -22,7 +22,7 @@ fn among_10000_clients_the_heavy_ones_are_named_and_the_totals_are_exact() {
         let light = format!("light-{number}");
         connect(&light, number).count(2, Some(ErrorKey::new("malformed", None)));
         open.push(connect(&light, number));
-        // It comes late, and each of its connections does less than anybody else's.
+        // The heavy client starts late, and sends fewer requests per connection than the others.
         if number >= 5_000 && number % 5 == 0 {
             connect("heavy", 0).count(1, Some(ErrorKey::new("busy", None)));
         }

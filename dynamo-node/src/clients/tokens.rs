@@ -13,7 +13,7 @@ use super::lock;
 
 const REVOKED_MAX: usize = 1_024;
 
-/// An idle token may send this long's worth of requests at once.
+/// The burst allowed to an idle token, as a duration at its rate.
 const BURST: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
@@ -53,7 +53,7 @@ impl Limiter {
 }
 
 impl Tokens {
-    /// Charges `cost` requests to a token, or says how long it has to wait.
+    /// Charges `cost` requests to a token, or returns how long it must wait.
     pub(crate) fn take(
         &self,
         name: &Name,

@@ -15,10 +15,10 @@ const GROUPS_MAX: usize = 32;
 type Weighted<K, T> = BTreeMap<K, (u64, Window<T>)>;
 
 pub(super) trait Key: Ord + Clone {
-    /// The key that it shares with related ones, which may be heavy together.
+    /// The key shared by related entries, which may be heavy in aggregate.
     fn group(&self) -> Self;
 
-    /// The key that takes its counts. There are few of them.
+    /// The key that absorbs this group's counts on eviction. There are only a few such keys.
     fn catch_all(&self) -> Self;
 }
 
@@ -27,7 +27,7 @@ pub(super) struct Top<K, T> {
     tracked: Weighted<K, T>,
     groups: Weighted<K, T>,
     evicted: BTreeMap<K, Window<T>>,
-    /// The highest weight evicted. A new key starts there, since it may be that one.
+    /// The highest weight evicted. A new key starts with it, since it may be an evicted key returning.
     initial_weight: u64,
     slot: u64,
 }

@@ -12,7 +12,7 @@ use super::seed::is_host_name;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Advertise {
-    /// An IPv6 address has its brackets.
+    /// Includes the brackets of an IPv6 address.
     host: String,
     port: Option<u16>,
 }

@@ -15,22 +15,18 @@ use crate::store::StoreConfig;
 /// An unreadable or invalid configuration.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
-    /// There is no such file, or it cannot be read.
+    /// The file is missing or cannot be read.
     #[error("cannot read {}: {source}", .path.display())]
     Unreadable {
-        /// Which file.
         path: PathBuf,
-        /// What the operating system said.
         source: io::Error,
     },
     /// The file's contents are invalid.
     #[error("{}: {reason}", Place(path, *line))]
     Invalid {
-        /// Which file.
         path: PathBuf,
         /// The line, counted from 1, or `None` if the key is absent.
         line: Option<usize>,
-        /// What is wrong.
         reason: String,
         /// The suggested fix.
         hint: String,
@@ -62,7 +58,7 @@ impl fmt::Display for Place<'_> {
     }
 }
 
-/// What to write for keys that have no default, or whose value is not a number.
+/// Example values for keys that have no default or are not numeric.
 const EXAMPLES: [(&str, &str); 14] = [
     ("listen", "\"127.0.0.1:7000\""),
     ("advertise", "\"10.0.0.1:7000\""),
@@ -80,7 +76,7 @@ const EXAMPLES: [(&str, &str); 14] = [
     ("databases", "[\"sessions\", \"cache\"]"),
 ];
 
-/// The text of a configuration, to find lines in.
+/// The source text of a configuration, used to find line numbers for errors.
 pub(super) struct Document<'a> {
     text: &'a str,
     path: &'a Path,
@@ -161,7 +157,7 @@ impl<'a> Document<'a> {
         Some(self.line_at(&key.span()))
     }
 
-    /// The key whose value lies at that place.
+    /// The key whose value contains the start of `span`.
     fn key_at(&self, span: &Range<usize>) -> Option<String> {
         let document = DeTable::parse(self.text).ok()?;
         key_in(document.get_ref(), span)
@@ -178,7 +174,7 @@ fn key_in(table: &DeTable<'_>, span: &Range<usize>) -> Option<String> {
     })
 }
 
-/// A line that sets the key: to its default if it has one.
+/// An example line that sets `key`, using its default if it has one.
 fn example(key: &str) -> String {
     let defaults = [
         toml::Table::try_from(dynamo_core::config::Config::default()),
@@ -193,13 +189,13 @@ fn example(key: &str) -> String {
     default.or(listed).map_or_else(|| format!("`[{key}]`"), |value| format!("`{key} = {value}`"))
 }
 
-/// Every whole number of a table, by its key.
+/// The integer settings of a table, with their keys.
 pub(super) fn numbers_of<T: Serialize>(table: &T) -> impl Iterator<Item = (String, i64)> + use<T> {
     let table = toml::Table::try_from(table).unwrap_or_default();
     table.into_iter().filter_map(|(key, value)| value.as_integer().map(|number| (key, number)))
 }
 
-/// The unknown key and the known ones, out of serde's message.
+/// Extracts the unknown key and the valid keys from serde's error message.
 fn unknown_field(message: &str) -> Option<(&str, Vec<&str>)> {
     let mut quoted = message.strip_prefix("unknown field ")?.split('`').skip(1).step_by(2);
     Some((quoted.next()?, quoted.collect()))
@@ -285,7 +281,7 @@ mod tests {
         assert_eq!(config.unwrap().drain_ms, 2000);
     }
 
-    /// One umlaut in a comment is enough for an older editor to make something else than UTF-8 of it.
+    /// With an older editor, one umlaut in a comment is enough to make the file invalid UTF-8.
     #[test]
     fn a_file_is_read_as_editors_save_it_or_its_encoding_is_named() {
         let home = tempfile::tempdir().unwrap();
@@ -316,7 +312,8 @@ mod tests {
         assert!(reason.starts_with("gossip_interval_ms: `5M` is ambiguous"), "{reason}");
     }
 
-    /// Only shells know that sign; a directory of that name would be made beside the configuration, and hold the data.
+    /// Only shells expand `~`. The node would store its data in a directory of that name next to the
+    /// configuration.
     #[test]
     fn a_home_folder_is_to_be_spelled_out() {
         for key in ["data_dir", "pid_file"] {

@@ -29,7 +29,7 @@ pub(crate) fn cgroup_limit(root: &Path) -> Option<u64> {
 }
 
 impl Config {
-    /// Scales down the settings that the file leaves at their defaults, to an eighth at most.
+    /// Scales down the settings that the file leaves at their defaults, to no less than an eighth.
     pub(super) fn fit_memory(&mut self, limit: u64, document: &Document<'_>) {
         self.memory_limit = Some(limit);
         for (key, bytes) in [
@@ -43,7 +43,7 @@ impl Config {
         }
     }
 
-    /// What the operator should know about a tight memory limit.
+    /// A warning for the operator if the memory limit is tight.
     pub(crate) fn memory_warning(&self) -> Option<String> {
         let limit = self.memory_limit? / MIB;
         let gateway = self.gateway.addresses().next().map_or(0, |_| self.gateway.memory_bytes_max);

@@ -7,7 +7,8 @@ use toml::de::{DeTable, DeValue};
 
 use super::error::{ConfigError, Document};
 
-/// The text with plain numbers in place of quantities; lines stay where they were. What is no TOML is left to whoever says so.
+/// Replaces quantities with plain numbers, preserving line numbers. Invalid TOML is returned unchanged for
+/// the parser to report.
 pub(super) fn as_numbers(text: &str, document: &Document<'_>) -> Result<String, ConfigError> {
     let Ok(table) = DeTable::parse(text) else { return Ok(text.to_owned()) };
     let mut found = Vec::new();

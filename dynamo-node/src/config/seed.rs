@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-/// A host, by name or by address, and a port. Names are looked up at each dial, so that they may move.
+/// A host name or IP address, and a port. Names are resolved on every dial, so their addresses may change.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Seed {
@@ -23,7 +23,7 @@ pub struct InvalidSeed {
 }
 
 impl Seed {
-    /// The name or the address, an IPv6 one without brackets.
+    /// The host name or IP address, without IPv6 brackets.
     pub fn host(&self) -> &str {
         &self.host
     }
@@ -63,7 +63,8 @@ impl Seed {
     }
 }
 
-/// Letters, digits, dots, hyphens, underscores; not only digits and dots: those would be a mistyped address.
+/// Allows letters, digits, dots, hyphens and underscores. At least one letter is required, to catch mistyped
+/// IP addresses.
 pub(super) fn is_host_name(host: &str) -> bool {
     let allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'-' | b'_');
     let is_name = host.bytes().any(|byte| byte.is_ascii_alphabetic());

@@ -11,7 +11,7 @@ use shared::token::Partitions;
 use super::zones::{ZONES_MAX, parse_latency};
 use crate::cli::TEMPLATE;
 
-/// What `--join` cannot be said with: each is about the cluster as a whole, which is there already.
+/// Flags that conflict with `--join`, because they configure the whole cluster, which already exists.
 const OF_THE_CLUSTER: [&str; 7] =
     ["nodes", "replicas", "partitions", "zones", "latency_ms", "base_port", "clean"];
 

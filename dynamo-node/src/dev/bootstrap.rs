@@ -60,7 +60,7 @@ pub(super) async fn all_listen(nodes: &[NodeDir]) -> Result<(), DevError> {
     .await
 }
 
-/// Dials again soon: every node is about to come up.
+/// Client settings with a short backoff, since every node is about to come up.
 fn fast_retry_settings() -> Settings {
     let mut settings = Settings::default();
     // Enough for a handshake at the highest latency between zones.
@@ -106,7 +106,7 @@ fn member(whoami: Whoami) -> InitMember {
     InitMember { node, name, address, zone, weight: 1 }
 }
 
-/// Those of the nodes that are members: one that was added may still wait, and one may have left.
+/// Waits until all members are ready. Ignores nodes that are waiting to join or have left.
 async fn all_serve(observer: &Observer, nodes: &[NodeDir]) -> Result<(), DevError> {
     let ours: BTreeSet<SocketAddr> = nodes.iter().filter_map(NodeDir::address).collect();
     until(async || {
@@ -122,7 +122,7 @@ async fn all_serve(observer: &Observer, nodes: &[NodeDir]) -> Result<(), DevErro
     .await
 }
 
-/// Whether one node is a member, as it says itself once it answers.
+/// Waits for the node at `address` to respond, and returns whether it considers itself a member.
 pub(super) async fn is_member(profile: &Profile, address: SocketAddr) -> Result<bool, DevError> {
     let credentials = profile.credentials(Plane::Look)?;
     let observer = Observer::connect_with(&[address.to_string()], &credentials, &fast_retry_settings())
@@ -150,7 +150,7 @@ pub(super) async fn statuses(profile: &Profile, addresses: &[SocketAddr]) -> BTr
 }
 
 fn does_not_serve(status: &NodeStatus, ours: &BTreeSet<NodeId>) -> Option<String> {
-    // A change of the ring is refused where members have not heard of each other yet.
+    // Ring changes are refused until the members see each other as up.
     let is_not_up = |peer: &&PeerStatus| ours.contains(&peer.node) && peer.liveness != Liveness::Up;
     let (owned, compared) = (status.partitions_owned, status.partitions_compared);
     match status.whoami.state_version {

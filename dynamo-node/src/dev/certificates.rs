@@ -11,10 +11,10 @@ use shared::id::{ClusterId, Name, NodeId};
 use super::error::DevError;
 use super::layout::{Layout, NodeDir};
 
-/// For as long as a directory is likely to be kept. Short windows are for clusters whose certificates somebody renews.
+/// Long enough to outlast the directory, since development certificates are not renewed.
 const VALID_DAYS: u32 = 10 * 365;
 
-/// Makes what is missing of the CA and the certificates, for so many nodes. What is there stays as it is.
+/// Creates any missing CA, user and node certificates. Existing ones are kept.
 pub(super) fn make_missing(layout: &Layout, nodes: usize) -> Result<(), DevError> {
     let authority = authority(&layout.authority())?;
     for role in [Role::Admin, Role::Operator, Role::Client] {
@@ -26,7 +26,7 @@ pub(super) fn make_missing(layout: &Layout, nodes: usize) -> Result<(), DevError
     Ok(())
 }
 
-/// Makes what is missing for one more node, of a CA that has to be there.
+/// Creates an extra node's certificate if it is missing. The CA must exist.
 pub(super) fn make_missing_of(layout: &Layout, node: &NodeDir) -> Result<(), DevError> {
     let Pair { cert, key } = layout.authority();
     issue_node(&Authority::read(&cert, &key)?, node)
@@ -68,7 +68,7 @@ fn issue(
     issued.write(&pair.cert, &pair.key).map_err(<DevError as From<AuthorityError>>::from)
 }
 
-/// The certificate is written after its key, so where it is, both are.
+/// The certificate is written after its key, so its presence implies both.
 fn is_whole(pair: &Pair) -> bool {
     Path::exists(&pair.cert)
 }

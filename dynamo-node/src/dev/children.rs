@@ -21,19 +21,19 @@ use super::layout::NodeDir;
 use super::manifest::is_free;
 use crate::pid_file::{self, Pid};
 
-/// How long nodes may take to close what they have under way, before they are killed.
+/// How long nodes get to shut down gracefully before they are killed.
 const STOP_LIMIT: Duration = Duration::from_secs(15);
 
-/// How often it is looked whether a process that is no child of ours is gone.
+/// How often to check whether a process that is not our child has exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Of a node's log, what is shown when the node could not start.
+/// The number of log lines shown when a node fails to start.
 const TAIL_LINES: usize = 20;
 
-/// Enough for these lines; a log may have been kept for months.
+/// Enough for `TAIL_LINES`. The whole log may be months long.
 const TAIL_BYTES: u64 = 64 * 1024;
 
-/// The nodes of one cluster.
+/// The node processes of one cluster.
 #[derive(Debug)]
 pub(super) struct Children {
     children: Vec<Started>,
@@ -47,12 +47,12 @@ struct Started {
     has_ended: bool,
 }
 
-/// A node's process has ended.
+/// The exit of a node process.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Ended {
-    /// Which node, counted from 1.
+    /// The node's number, starting at 1.
     pub(super) number: usize,
-    /// In words: `was killed by signal 9`.
+    /// A description such as `was killed by signal 9`.
     pub(super) how: String,
 }
 
@@ -63,7 +63,7 @@ impl Children {
         let mut children = Vec::new();
         for node in nodes {
             let child = spawn(program, &node)?;
-            // A child that was not waited for has an id.
+            // A child has an id until it has been waited for.
             let pid = child.id().and_then(|id| Pid::try_from(id).ok()).unwrap_or_default();
             let number = node.number;
             children.push(Started { node, pid, has_ended: false });
@@ -72,23 +72,23 @@ impl Children {
         Ok(Self { children, ends })
     }
 
-    /// The next node that ends; never, if none does. Safe to give up and to call again.
+    /// Waits for the next node to exit, possibly forever. Cancel-safe.
     pub(super) async fn next_end(&mut self) -> Ended {
         let Some(ended) = self.ends.recv().await else { std::future::pending().await };
         self.note(&ended);
         ended
     }
 
-    /// Which node, and the process that is it now.
+    /// The number and current pid of each running node.
     pub(super) fn pids(&self) -> Vec<(usize, Pid)> {
         self.children.iter().filter_map(|child| Some((child.node.number, child.current()?))).collect()
     }
 
-    /// Asks every node to stop, waits, and kills those that do not; their pid files are gone afterwards.
+    /// Sends SIGTERM to every node, kills those that do not exit in time, and removes their pid files.
     pub(super) async fn stop(mut self) {
         let end = Instant::now() + STOP_LIMIT;
         self.signal(Signal::TERM);
-        // One that somebody froze does not hear of it before it is thawed.
+        // A suspended process does not handle SIGTERM until it is resumed.
         self.signal(Signal::CONT);
         while self.has_any() && Instant::now() < end {
             self.pause().await;
@@ -98,7 +98,7 @@ impl Children {
             self.pause().await;
         }
         for child in &self.children {
-            // What a node that was killed has left; one that stopped has removed it itself.
+            // Only a killed node leaves its pid file behind.
             let _ = fs::remove_file(child.node.pid());
         }
     }
@@ -113,7 +113,7 @@ impl Children {
         self.children.iter().any(|child| child.current().is_some())
     }
 
-    /// Until something may have changed.
+    /// Waits for a child to exit, or for one poll interval.
     async fn pause(&mut self) {
         tokio::select! {
             Some(ended) = self.ends.recv() => self.note(&ended),
@@ -129,13 +129,13 @@ impl Children {
 }
 
 impl Started {
-    /// The child itself, or who runs in its place.
+    /// The pid of the child, or of the process that the user started in its place.
     fn current(&self) -> Option<Pid> {
         if self.has_ended { pid_file::holder(&self.node.pid()).ok().flatten() } else { Some(self.pid) }
     }
 }
 
-/// In a process group of its own, so that Ctrl-C on the terminal reaches `dev` only, which then stops the nodes.
+/// Starts a node in its own process group, so that Ctrl-C reaches only `dev`, which then stops the nodes.
 fn spawn(program: &Path, node: &NodeDir) -> Result<Child, DevError> {
     let path = node.log();
     let log = open_log(&path).map_err(DevError::file("write", &path))?;
@@ -148,7 +148,7 @@ fn spawn(program: &Path, node: &NodeDir) -> Result<Child, DevError> {
         .stdin(Stdio::null())
         .stdout(log)
         .stderr(errors)
-        // A start that is given up half way leaves nobody behind.
+        // An aborted startup must not leave orphans.
         .kill_on_drop(true)
         .process_group(0)
         .spawn()
@@ -164,7 +164,7 @@ async fn watch(number: usize, mut child: Child, tell: UnboundedSender<Ended>) {
         Ok(status) => in_words(status),
         Err(error) => format!("cannot be monitored: {error}"),
     };
-    // Nobody is told when `dev` itself has ended.
+    // The receiver is gone if `dev` is exiting.
     let _ = tell.send(Ended { number, how });
 }
 
@@ -176,7 +176,7 @@ fn in_words(status: ExitStatus) -> String {
     }
 }
 
-/// Stops what an earlier `dev` left running because it was killed itself; `true`: there was something.
+/// Stops the nodes orphaned by a `dev` that was killed. Returns whether there were any.
 pub(super) async fn stop_leftovers(nodes: &[NodeDir]) -> bool {
     let running = || -> Vec<Pid> {
         nodes.iter().filter_map(|node| pid_file::holder(&node.pid()).ok().flatten()).collect()
@@ -199,8 +199,7 @@ pub(super) async fn stop_leftovers(nodes: &[NodeDir]) -> bool {
     }
 }
 
-/// Waits until none of the addresses is taken, for as long as a process that says that it has stopped may take to be
-/// gone; the one that is still taken then.
+/// Waits for exiting processes to release the addresses. On timeout, returns one that is still in use.
 pub(super) async fn await_free(addresses: &[SocketAddr]) -> Option<SocketAddr> {
     let end = Instant::now() + STOP_LIMIT;
     loop {
@@ -212,14 +211,14 @@ pub(super) async fn await_free(addresses: &[SocketAddr]) -> Option<SocketAddr> {
     }
 }
 
-/// A process that is gone already is what was wanted.
+/// Sends a signal, ignoring a process that has already exited.
 fn send(pid: Pid, signal: Signal) {
     if let Some(pid) = RawPid::from_raw(pid).filter(|pid| pid.as_raw_nonzero().get() > 0) {
         let _ = kill_process(pid, signal);
     }
 }
 
-/// The end of a node's log.
+/// The last lines of a node's log.
 pub(super) fn tail(log: &Path) -> String {
     let text = end_of(log).unwrap_or_default();
     let text = String::from_utf8_lossy(&text);
@@ -244,12 +243,12 @@ mod tests {
     use crate::dev::args::DevArgs;
     use crate::dev::layout::Layout;
 
-    /// A directory for one node, and a program that does as the script says when it is told to run.
+    /// Creates a node directory, and a fake node executable that runs `script`.
     fn stage(script: &str) -> (tempfile::TempDir, PathBuf, NodeDir) {
         let home = tempfile::tempdir().unwrap();
         let program = home.path().join("program");
-        // Written by another process: a file that this one has open for writing cannot be run, and a fork in another
-        // test's thread at the wrong moment would keep it open.
+        // A subprocess writes the file to avoid ETXTBSY: a fork in another test's thread could inherit our
+        // write descriptor, and a file that is open for writing cannot be executed.
         let written = std::process::Command::new("sh")
             .args(["-c", "printf '#!/bin/sh\\n%s\\n' \"$1\" > \"$0\" && chmod 700 \"$0\""])
             .args([program.as_os_str(), script.as_ref()])

@@ -10,161 +10,125 @@ use dynamo_transport::AuthorityError;
 use crate::fatal::{Exit, FatalError};
 use crate::pid_file::Pid;
 
-/// Why there is no cluster.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum DevError {
-    /// The command line contradicts itself.
+    /// The arguments are invalid or inconsistent.
     #[error("{0}")]
     Usage(String),
-    /// The command line contradicts what the directory was made with.
+    /// A flag conflicts with the cluster's saved settings.
     #[error("{} was created with {flag} {saved}, which conflicts with {flag} {asked}", .directory.display())]
     Contradiction {
-        /// The directory.
         directory: PathBuf,
-        /// Which flag.
         flag: &'static str,
-        /// What it was made with.
         saved: String,
-        /// What is asked for now.
         asked: String,
     },
-    /// Another `dev` has the directory.
+    /// Another `dev` process has locked the directory.
     #[error("the cluster in {} is already running (pid {pid}, profile `{profile}`)", .directory.display())]
     Running {
-        /// Its process.
         pid: Pid,
-        /// The directory.
         directory: PathBuf,
-        /// Its profile.
         profile: String,
     },
-    /// What is to be cleaned is not ours.
+    /// The directory given to `--clean` has no manifest.
     #[error("refusing to delete {}: it was not created by `dynamo-node dev` (no {})", .directory.display(), super::layout::MARKER)]
     NotOurs {
-        /// The directory.
         directory: PathBuf,
     },
-    /// The directory holds other things.
+    /// The directory holds unrelated files.
     #[error("{} is not empty and was not created by `dynamo-node dev` (no {})", .directory.display(), super::layout::MARKER)]
     Occupied {
-        /// The directory.
         directory: PathBuf,
     },
-    /// What the directory was made with cannot be understood.
+    /// The manifest or a node's configuration cannot be parsed.
     #[error("{} is invalid: {reason}", .path.display())]
     InvalidFile {
-        /// Which file.
         path: PathBuf,
-        /// What is wrong with it.
         reason: String,
     },
-    /// The profile's name belongs to another cluster that is still there.
+    /// Another existing cluster uses the profile name.
     #[error("the profile `{profile}` belongs to the cluster in {}", .other.display())]
     ProfileTaken {
-        /// The profile.
         profile: String,
-        /// Where that one's CA lies.
+        /// The location of the other cluster's CA.
         other: PathBuf,
     },
-    /// A port is not free.
     #[error("{address} is already in use")]
     PortTaken {
-        /// Which address.
         address: SocketAddr,
     },
-    /// No port is free.
     #[error("no free ports were found")]
     NoPorts,
     /// A file cannot be read or written.
     #[error("cannot {verb} {}: {source}", .path.display())]
     File {
-        /// What was tried.
         verb: &'static str,
-        /// Which file or directory.
         path: PathBuf,
-        /// What the operating system said.
         source: io::Error,
     },
-    /// No certificates can be made.
+    /// Certificates cannot be created.
     #[error(transparent)]
     Authority(#[from] AuthorityError),
     /// The profile cannot be written or used.
     #[error(transparent)]
     Profile(#[from] ProfileError),
-    /// The operating system refuses something of the process itself.
+    /// A system call unrelated to files failed.
     #[error("cannot {verb}: {source}")]
     System {
-        /// What was tried.
         verb: &'static str,
-        /// What it said.
         source: io::Error,
     },
     /// There is no cluster to add a node to.
     #[error("there is no development cluster in {}", .directory.display())]
     NoCluster {
-        /// The directory.
         directory: PathBuf,
     },
     /// The command needs a cluster with zones.
     #[error("the development cluster in {} was created without --zones", .directory.display())]
     NoZones {
-        /// The directory.
         directory: PathBuf,
     },
-    /// There is one, and it does not run.
+    /// The cluster exists, but is stopped.
     #[error("the development cluster in {} is not running", .directory.display())]
     NotRunning {
-        /// The directory.
         directory: PathBuf,
     },
-    /// The node that is named runs already.
+    /// The node given to `--join` is already running.
     #[error("{node} is already running{}", as_process(*.pid))]
     RunsAlready {
-        /// Which node.
         node: String,
-        /// Its process, where it says which.
+        /// `None` if the node's pid file names no process.
         pid: Option<Pid>,
     },
-    /// The node that is named was a member.
+    /// The node given to `--join` is a former member.
     #[error("{node} has left the cluster, and its name cannot be reused")]
     HasLeft {
-        /// Which node.
         node: String,
     },
-    /// The port of a node that was added before is not free.
+    /// The port of an existing extra node is in use.
     #[error("{node} cannot listen on {address}: the address is already in use")]
     NodePortTaken {
-        /// Which address.
         address: SocketAddr,
-        /// Which node.
         node: String,
     },
-    /// A node that was added has ended by itself.
+    /// An extra node exited unexpectedly.
     #[error("{node} {how}; see {}", .log.display())]
     AddedEnded {
-        /// Which one.
         node: String,
-        /// How it ended.
         how: String,
-        /// Its log.
         log: PathBuf,
     },
-    /// A node ended before the cluster was ready.
+    /// A node exited before the cluster was ready.
     #[error("node-{number} {how} before the cluster was ready; see {}", .log.display())]
     NodeEnded {
-        /// Which one.
         number: usize,
-        /// How it ended.
         how: String,
-        /// Its log.
         log: PathBuf,
     },
     /// The nodes did not become ready in time.
     #[error("the cluster was not ready within {limit_s} s: {waiting_for}")]
     NotReady {
-        /// How long was waited, seconds.
         limit_s: u64,
-        /// What was still missing.
         waiting_for: String,
     },
     /// The nodes refused to create the cluster.
@@ -173,13 +137,12 @@ pub(super) enum DevError {
 }
 
 impl DevError {
-    /// A file that cannot be read or written, for `map_err`.
+    /// Returns a `map_err` closure for an I/O error on `path`.
     pub(super) fn file(verb: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self {
         let path = path.to_owned();
         move |source| Self::File { verb, path, source }
     }
 
-    /// What to try.
     fn hint(&self) -> &'static str {
         match self {
             Self::Contradiction { .. } => {

@@ -22,16 +22,16 @@ use super::{StopSignals, bootstrap, certificates, own_program, profile};
 use crate::config::Seed;
 use crate::pid_file::{self, PidFile, Unclaimed};
 
-/// A node that is run beside the others.
+/// An extra node, ready to start.
 pub(super) struct Joining {
     layout: Layout,
     node: NodeDir,
     address: SocketAddr,
     profile: Profile,
     program: PathBuf,
-    /// Whether the others count it as a member. One that was wiped does not know that when it starts.
+    /// Whether the cluster lists the node as a member. A wiped node does not know this at startup.
     is_counted: bool,
-    /// Keeps others from running the same node.
+    /// Prevents another `dev --join` from running the same node.
     _keeper: PidFile,
 }
 
@@ -41,9 +41,9 @@ pub(super) fn is_kept(node: &NodeDir) -> bool {
 }
 
 impl Joining {
-    /// Until it is told to stop, or the node ends by itself.
+    /// Runs until a stop signal arrives or the node exits.
     pub(super) async fn run(args: &DevArgs) -> Result<(), DevError> {
-        // From here on a signal is an orderly end, not the default one that would leave the node behind.
+        // Install the handlers first: the default signal action would orphan the node.
         let mut told = StopSignals::listen()?;
         let joining = tokio::select! {
             prepared = Self::prepare(args) => prepared?,
@@ -61,7 +61,7 @@ impl Joining {
         ran
     }
 
-    /// Everything that can be made or refused before anything runs.
+    /// Validates the arguments and creates the node's files, without starting it.
     async fn prepare(args: &DevArgs) -> Result<Self, DevError> {
         let program = own_program()?;
         let layout = Layout::of(args)?;
@@ -88,7 +88,7 @@ impl Joining {
         Ok(Self { layout, node, address, profile, program, is_counted, _keeper: keeper })
     }
 
-    /// Until the node ends, which is an error.
+    /// Reports when the node is up, then waits for it to exit, which is an error.
     async fn stay(&self, children: &mut Children) -> Result<(), DevError> {
         let is_current = profile::is_current(&self.layout)?;
         let is_member = tokio::select! {
@@ -120,16 +120,17 @@ impl Joining {
     }
 }
 
-/// Which node it is to be.
+/// Selects the node that `--join` runs.
 struct Choice<'a> {
     layout: &'a Layout,
     manifest: &'a Manifest,
-    /// What the cluster knows of nodes, by their names.
+    /// The membership status of each node that the cluster knows.
     statuses: &'a BTreeMap<Name, Status>,
 }
 
 impl Choice<'_> {
-    /// The one that is named; else one that was added before and is stopped; else a new one. Its directory is there then.
+    /// Selects the named node, or else a stopped extra node, or else a new one. Creates its directory if
+    /// needed.
     fn make(&self, args: &DevArgs) -> Result<(NodeDir, PidFile), DevError> {
         if let Some(Some(name)) = &args.join {
             return self.named(name);
@@ -169,7 +170,7 @@ impl Choice<'_> {
         }
     }
 
-    /// The first whose name nobody has or had.
+    /// Creates a node with the first name that has never been used.
     fn another(&self) -> Result<(NodeDir, PidFile), DevError> {
         for number in self.manifest.nodes() + 1.. {
             let node = self.layout.node(number);
@@ -177,7 +178,7 @@ impl Choice<'_> {
                 continue;
             }
             layout::create_dir(&node.path)?;
-            // Somebody who adds a node at the same moment may have been faster.
+            // A concurrent `dev --join` may have claimed it first.
             if let Some(keeper) = take(&node)? {
                 return Ok((node, keeper));
             }
@@ -198,7 +199,7 @@ fn runs(node: &NodeDir) -> bool {
     pid_file::holder(&node.pid()).ok().flatten().is_some()
 }
 
-/// The right to run a node; `None`: somebody runs it.
+/// Locks a node for this process. Returns `None` if it is already locked or running.
 fn take(node: &NodeDir) -> Result<Option<PidFile>, DevError> {
     match PidFile::claim(&node.keeper()) {
         Ok(keeper) => Ok(Some(keeper).filter(|_| !runs(node))),
@@ -209,7 +210,7 @@ fn take(node: &NodeDir) -> Result<Option<PidFile>, DevError> {
     }
 }
 
-/// Writes the node's file if it is missing, and returns the address that others use.
+/// Writes the node's configuration if it is missing, and returns its advertised address.
 fn settle_file(
     layout: &Layout,
     manifest: &Manifest,

@@ -28,20 +28,20 @@ use super::error::DevError;
 use crate::config::Config;
 use crate::daemon::advertised;
 
-/// The file that makes a directory one of ours.
+/// The manifest, which marks a directory as created by `dynamo-node dev`.
 pub(super) const MARKER: &str = "dev.toml";
 
-/// A development cluster's directory, and what the cluster is called.
+/// A development cluster's directory and name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Layout {
-    /// The directory, absolute.
+    /// An absolute path.
     pub(super) directory: PathBuf,
-    /// The name of its profile, and of the cluster.
+    /// The name of both the profile and the cluster.
     pub(super) profile: Name,
 }
 
 impl Layout {
-    /// What the arguments say, or the places where everybody would look.
+    /// Uses `--dir` and `--name`, or their defaults.
     pub(super) fn of(args: &DevArgs) -> Result<Self, DevError> {
         let profile = profile(args)?;
         let directory = match &args.dir {
@@ -52,7 +52,7 @@ impl Layout {
         Ok(Self { directory, profile })
     }
 
-    /// Makes the directory, for its owner only; what is there already has to be ours.
+    /// Creates the directory with mode 0700. An existing one must be empty or have the marker.
     pub(super) fn prepare(&self) -> Result<(), DevError> {
         if !self.marker().exists() && !is_empty(&self.directory)? {
             return Err(DevError::Occupied { directory: self.directory.clone() });
@@ -60,7 +60,7 @@ impl Layout {
         create_dir(&self.directory)
     }
 
-    /// Removes the directory and all that is in it, if it is one of ours.
+    /// Deletes the directory's contents, except the lock. Fails if there is no marker.
     pub(super) fn clean(&self) -> Result<(), DevError> {
         if is_empty(&self.directory)? {
             return Ok(());
@@ -68,7 +68,7 @@ impl Layout {
         if !self.marker().is_file() {
             return Err(DevError::NotOurs { directory: self.directory.clone() });
         }
-        // The marker goes last, so that a removal that was cut short can be begun again.
+        // Remove the marker last, so that an interrupted clean can be retried.
         for entry in fs::read_dir(&self.directory).map_err(DevError::file("read", &self.directory))? {
             let path = entry.map_err(DevError::file("read", &self.directory))?.path();
             if path != self.marker() && path != self.lock() {
@@ -86,22 +86,22 @@ impl Layout {
         self.directory.join("lock")
     }
 
-    /// The CA's certificate.
+    /// The paths of the CA's certificate and key.
     pub(super) fn authority(&self) -> Pair {
         self.pair("ca")
     }
 
-    /// The certificate of a person or program of that role.
+    /// The paths of the user certificate and key for `role`.
     pub(super) fn person(&self, role: Role) -> Pair {
         self.pair(role.as_str())
     }
 
-    /// The directory of a node, counted from 1.
+    /// The directory of a node. Numbers start at 1.
     pub(super) fn node(&self, number: usize) -> NodeDir {
         NodeDir { number, path: self.directory.join(node_name(number)) }
     }
 
-    /// Every node's directory that is there, by number.
+    /// The existing node directories, sorted by number.
     pub(super) fn nodes(&self) -> Result<Vec<NodeDir>, DevError> {
         let entries = fs::read_dir(&self.directory).map_err(DevError::file("read", &self.directory))?;
         let numbers = entries.flatten().filter_map(|entry| node_number(entry.file_name().to_str()?));
@@ -115,12 +115,11 @@ impl Layout {
     }
 }
 
-/// Where one node's things lie.
+/// The paths of one node's files.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct NodeDir {
-    /// Counted from 1.
+    /// Starts at 1.
     pub(super) number: usize,
-    /// The directory.
     pub(super) path: PathBuf,
 }
 
@@ -145,7 +144,7 @@ impl NodeDir {
         self.path.join("data")
     }
 
-    /// Who runs it, where that is a `dev --join`.
+    /// The pid file of the `dev --join` that runs this node.
     pub(super) fn keeper(&self) -> PathBuf {
         self.path.join("keeper")
     }
@@ -155,7 +154,7 @@ impl NodeDir {
             .map_err(|error| DevError::InvalidFile { path: self.config(), reason: error.to_string() })
     }
 
-    /// The address that others use; `None` without a valid configuration file.
+    /// The advertised address, or `None` without a valid configuration file.
     pub(super) fn address(&self) -> Option<SocketAddr> {
         let config = self.read_config().ok()?;
         advertised(config.advertise.as_ref(), config.listen).ok()
@@ -175,18 +174,18 @@ fn node_name(number: usize) -> String {
     format!("node-{number}")
 }
 
-/// The number of the node of that name, written as it is here.
+/// Parses the number in a canonical node name such as `node-4`.
 pub(super) fn node_number(name: &str) -> Option<usize> {
     let number = name.strip_prefix("node-")?.parse().ok()?;
     (number > 0 && node_name(number) == name).then_some(number)
 }
 
-/// Makes a directory for its owner only, those above it included.
+/// Creates a directory and its parents with mode 0700.
 pub(super) fn create_dir(path: &Path) -> Result<(), DevError> {
     DirBuilder::new().recursive(true).mode(0o700).create(path).map_err(DevError::file("create", path))
 }
 
-/// `dev`, or `dev-NAME`, or `dev-` and the directory's own name.
+/// The profile name: `dev`, or `dev-` followed by `--name` or the last component of `--dir`.
 fn profile(args: &DevArgs) -> Result<Name, DevError> {
     let name = match (&args.name, &args.dir) {
         (Some(name), _) => name.to_string(),
@@ -212,7 +211,7 @@ fn state_home() -> Result<PathBuf, DevError> {
     Ok(home.state_dir().unwrap_or_else(|| home.home_dir().join(".local/state")))
 }
 
-/// Whether there is nothing in a directory, or no directory. A lock says nothing: it is there before anything else.
+/// Whether a directory is empty or missing. Ignores the lock file, which is created first.
 fn is_empty(folder: &Path) -> Result<bool, DevError> {
     let entries = match fs::read_dir(folder) {
         Ok(entries) => entries,

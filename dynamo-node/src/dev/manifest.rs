@@ -21,21 +21,21 @@ const NODES: u8 = 3;
 const REPLICAS: u8 = 3;
 const BASE_PORT: u16 = 7700;
 
-/// Where free ports are looked for: below those that the system hands to programs that do not care, so that a node
-/// that is down for a while finds its own port free when it comes back.
+/// The range for picking free ports. It is below the ephemeral range, so a stopped node's port is still free
+/// when it restarts.
 const FREE_PORTS: std::ops::Range<u16> = 10_240..32_000;
 
 /// The contents of `dev.toml`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Manifest {
-    /// The cluster's name, and its profile's.
+    /// The name of both the cluster and its profile.
     pub(super) profile: Name,
-    /// N when the cluster was created.
+    /// The replication factor (N) at creation.
     pub(super) replicas: u8,
-    /// Q.
+    /// The number of partitions (Q).
     pub(super) partitions: u32,
-    /// One for each node.
+    /// One UDP port per initial node.
     pub(super) ports: Vec<u16>,
     /// The number of initial zones. If set, the nodes are behind a relay.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -82,28 +82,27 @@ impl Manifest {
         fs::write(&path, text).map_err(DevError::file("write", &path))
     }
 
-    /// How many nodes.
+    /// The number of initial nodes.
     pub(super) fn nodes(&self) -> usize {
         self.ports.len()
     }
 
-    /// Where the nodes listen.
+    /// The advertised addresses of the initial nodes.
     pub(super) fn addresses(&self) -> Vec<SocketAddr> {
         self.ports.iter().map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, *port))).collect()
     }
 
-    /// N, and a majority of it for R and W.
+    /// The replication factor, with majority read and write quorums.
     pub(super) fn quorum(&self) -> Result<Quorum, DevError> {
         Quorum::majority(self.replicas).map_err(|wrong| DevError::Usage(wrong.to_string()))
     }
 
-    /// Q.
     pub(super) fn partitions(&self) -> Result<Partitions, DevError> {
         Partitions::new(self.partitions).map_err(|wrong| DevError::Usage(wrong.to_string()))
     }
 
-    /// A port for one more node: the one after the last, where ports follow each other and that one is free and nobody's
-    /// who is `known`; else any that is free.
+    /// Picks a free port that is not in `known` for an extra node. Prefers the next one if the cluster's
+    /// ports are consecutive.
     pub(super) fn another_port(&self, known: &BTreeSet<u16>) -> Result<u16, DevError> {
         let follows = |pair: &[u16]| matches!(pair, [one, next] if one.checked_add(1) == Some(*next));
         let is_good = |port: &u16| !known.contains(port) && is_free((Ipv4Addr::LOCALHOST, *port).into());
@@ -156,7 +155,7 @@ impl Manifest {
         })
     }
 
-    /// The file may have been edited.
+    /// Validates the manifest, which the user may have edited.
     fn check(&self) -> Result<(), String> {
         let distinct: BTreeSet<u16> = self.ports.iter().copied().collect();
         if self.ports.is_empty() || distinct.len() != self.ports.len() || distinct.contains(&0) {
@@ -186,7 +185,7 @@ impl Manifest {
         }
         let zones = self.zones.unwrap_or_default().to_string();
         let base_port = self.ports.first().map(u16::to_string).unwrap_or_default();
-        // Any port will do, so those that are kept will.
+        // `--base-port 0` accepts any ports, including the saved ones.
         let asked_base_port = args.base_port.filter(|port| *port != 0);
         differs("--nodes", self.nodes().to_string(), args.nodes.map(|nodes| nodes.to_string()))
             .or_else(|| {
@@ -202,12 +201,13 @@ impl Manifest {
     }
 }
 
-/// Whether nobody listens there.
+/// Whether the UDP address can be bound.
 pub(super) fn is_free(address: SocketAddr) -> bool {
     UdpSocket::bind(address).is_ok()
 }
 
-/// Keeps other development clusters off a port until this process ends, even while its node is down. `false`: one has claimed it.
+/// Reserves a port against other development clusters until this process exits, even while its node is down.
+/// Returns `false` if it is already reserved.
 pub(super) fn claim(protocol: &str, port: u16) -> bool {
     let name = net::SocketAddr::from_abstract_name(format!("dynamo-dev-{protocol}-{port}"));
     let claimed = name.and_then(|name| net::UnixDatagram::bind_addr(&name)).map(std::mem::forget);
@@ -230,7 +230,7 @@ fn consecutive_ports(base: u16, nodes: u8) -> Result<Vec<u16>, DevError> {
         .ok_or_else(|| DevError::Usage(format!("{nodes} ports starting at {base} would exceed 65535")))
 }
 
-/// Distinct free ports, drawn at random so that two starts at once do not meet.
+/// Picks distinct free ports at random, so that concurrent starts do not collide.
 fn free_ports(nodes: u8) -> Result<Vec<u16>, DevError> {
     let mut taken = Vec::new();
     for _ in 0..10_000 {

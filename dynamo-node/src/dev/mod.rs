@@ -50,7 +50,7 @@ use zones::Network;
 use crate::fatal::FatalError;
 use crate::pid_file::{self, ClaimError, PidFile, Unclaimed};
 
-/// Runs a cluster, or one more node of it, until it is told to stop; or a subcommand for a running cluster.
+/// Runs a cluster or an extra node until a stop signal, or runs a subcommand against a running cluster.
 pub fn run(args: &DevArgs) -> Result<(), FatalError> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
@@ -67,22 +67,22 @@ pub fn run(args: &DevArgs) -> Result<(), FatalError> {
     Ok(runtime.block_on(Dev::run(args))?)
 }
 
-/// A cluster whose directory is ours.
+/// A development cluster whose directory this process has locked.
 struct Dev {
     layout: Layout,
     manifest: Manifest,
     program: PathBuf,
     /// The flags that select this cluster.
     selection: String,
-    /// The nodes that the cluster was made with, and those that were added and that nobody else runs.
+    /// The initial nodes, and the extra nodes that no `dev --join` is running.
     nodes: Vec<NodeDir>,
-    /// Keeps others away from the directory.
+    /// Excludes other `dev` processes from the directory.
     _lock: PidFile,
 }
 
 impl Dev {
     async fn run(args: &DevArgs) -> Result<(), DevError> {
-        // From here on a signal is an orderly end, not the default one that would leave nodes behind.
+        // Install the handlers first: the default signal action would orphan the nodes.
         let mut told = StopSignals::listen()?;
         let dev = Self::prepare(args)?;
         let (network, mut children) = dev.start().await?;
@@ -92,7 +92,7 @@ impl Dev {
         served
     }
 
-    /// Everything that can be made or refused before anything runs.
+    /// Validates the arguments and creates the cluster's files, without starting any node.
     fn prepare(args: &DevArgs) -> Result<Self, DevError> {
         let program = own_program()?;
         let layout = Layout::of(args)?;
@@ -137,7 +137,7 @@ impl Dev {
         Ok((network, Children::start(&self.program, self.nodes.clone())?))
     }
 
-    /// Until a signal ends it, which is how it should, or something that should not.
+    /// Bootstraps the cluster, then reports node exits until a stop signal arrives.
     async fn serve(
         &self,
         network: Option<&Network>,
@@ -186,7 +186,7 @@ impl Dev {
         DevError::NodeEnded { number: ended.number, how: ended.how, log }
     }
 
-    /// Where the nodes listen, those that the cluster was made with first.
+    /// The advertised addresses of the nodes, initial nodes first.
     fn addresses(&self) -> Vec<SocketAddr> {
         let added = self.nodes.iter().filter(|node| node.number > self.manifest.nodes());
         self.manifest.addresses().into_iter().chain(added.filter_map(NodeDir::address)).collect()
@@ -197,7 +197,7 @@ fn own_program() -> Result<PathBuf, DevError> {
     env::current_exe().map_err(|source| DevError::System { verb: "locate this executable", source })
 }
 
-/// The lock on the directory, which is made if it is missing.
+/// Locks the directory, creating it if needed.
 fn claim(layout: &Layout, is_cleaned_next: bool) -> Result<PidFile, DevError> {
     if !is_cleaned_next {
         layout.prepare()?;
@@ -220,7 +220,7 @@ fn running(layout: &Layout, pid: Option<pid_file::Pid>) -> DevError {
     }
 }
 
-/// The signals that end it.
+/// Handlers for SIGINT, SIGTERM and SIGHUP.
 struct StopSignals {
     signals: [Signal; 3],
 }
@@ -235,7 +235,7 @@ impl StopSignals {
         Ok(Self { signals: [interrupt?, terminate?, hangup?] })
     }
 
-    /// Safe to give up and to call again.
+    /// Waits for a stop signal. Cancel-safe.
     async fn stop_wanted(&mut self) {
         let [interrupt, terminate, hangup] = &mut self.signals;
         tokio::select! {

@@ -12,8 +12,8 @@ use super::layout::{Layout, NodeDir};
 use super::manifest;
 use crate::config::Seed;
 
-/// Of all that a node's file can say, what a node of a development cluster has to be told; the rest is left to its
-/// defaults, so that a kept directory gets those of the program that is run.
+/// The settings that a development node needs. The rest are omitted, so that an existing directory picks up
+/// the defaults of the running version.
 #[derive(Debug, Serialize)]
 struct NodeFile {
     listen: SocketAddr,
@@ -38,7 +38,8 @@ struct Gateway {
     optional: bool,
 }
 
-/// The first free TCP port from so far above the node's UDP port on. The steps keep clear of its neighbours'.
+/// The first free TCP port at least `distance` above the node's UDP port. The step size avoids neighbouring
+/// nodes' ports.
 fn free_above(listen: SocketAddr, distance: u16) -> SocketAddr {
     let mut ports =
         (0..16).map(|step| SocketAddr::new(listen.ip(), listen.port().wrapping_add(distance + step * 200)));
@@ -56,18 +57,18 @@ struct Tls {
     key: PathBuf,
 }
 
-/// What tells one node of a development cluster from another.
+/// The settings that differ between the nodes of a development cluster.
 #[derive(Debug, Default)]
 pub(super) struct NodeOptions {
-    /// The cluster's nodes, for one that is to be let in.
+    /// The cluster's initial nodes, for an extra node that will join.
     pub(super) seeds: Vec<Seed>,
-    /// Its failure zone, if it is to have one of its own.
+    /// `None` for the default zone.
     pub(super) zone: Option<Name>,
     /// Whether the relay binds the node's address, so that the node needs another port.
     pub(super) is_relayed: bool,
 }
 
-/// Writes the node's file, unless one is there: people are welcome to change it.
+/// Writes the node's configuration unless it exists, so that user edits are preserved.
 pub(super) fn write_missing(
     layout: &Layout,
     node: &NodeDir,

@@ -9,10 +9,10 @@ use shared::id::Name;
 use super::error::DevError;
 use super::layout::Layout;
 
-/// Writes the profile; `true`: it is the current one now, so that tools need not be told which.
+/// Writes the profile, and returns whether it is now the current one.
 ///
-/// The current profile is changed only from one development cluster to another: who works on a real cluster is not to
-/// find commands going elsewhere.
+/// It replaces the current profile only if that is also a development cluster, so commands meant for a real
+/// cluster are never redirected.
 pub(super) fn write(layout: &Layout, addresses: &[SocketAddr]) -> Result<bool, DevError> {
     let mut profiles = Profiles::load(None)?;
     refuse_if_taken(&profiles, layout)?;
@@ -35,12 +35,12 @@ pub(super) fn write(layout: &Layout, addresses: &[SocketAddr]) -> Result<bool, D
     Ok(may_be_current)
 }
 
-/// Whether tools take this cluster without being told.
+/// Whether this cluster's profile is the current one.
 pub(super) fn is_current(layout: &Layout) -> Result<bool, DevError> {
     Ok(Profiles::load(None)?.current() == Some(&layout.profile))
 }
 
-/// Refuses a name that another directory's cluster has, as long as that directory is there.
+/// Fails if the profile name belongs to a cluster in another directory that still exists.
 pub(super) fn check(layout: &Layout) -> Result<(), DevError> {
     refuse_if_taken(&Profiles::load(None)?, layout)
 }

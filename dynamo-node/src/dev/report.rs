@@ -15,15 +15,15 @@ use super::zones::control::State;
 use crate::pid_file::Pid;
 use crate::stderr;
 
-/// What somebody who has a cluster wants to know.
+/// The message printed when the cluster is ready.
 pub(super) struct Ready<'a> {
     pub(super) layout: &'a Layout,
     pub(super) addresses: &'a [SocketAddr],
-    /// Whether tools take this cluster without being told.
+    /// Whether the profile is current, so tools need no `--profile`.
     pub(super) is_current: bool,
-    /// This program; the others lie beside it.
+    /// The path of this executable. The tools are in the same directory.
     pub(super) program: &'a Path,
-    /// Which node is which process.
+    /// The number and pid of each node.
     pub(super) pids: &'a [(usize, Pid)],
     /// The flags that select this cluster, from [`selection`].
     pub(super) selection: &'a str,
@@ -32,7 +32,7 @@ pub(super) struct Ready<'a> {
 }
 
 impl Ready<'_> {
-    /// The `ready` line, for programs; then, for people, what to try next, ready to be pasted.
+    /// A machine-readable `ready` line, followed by example commands to paste.
     fn text(&self) -> String {
         let addresses: Vec<String> = self.addresses.iter().map(SocketAddr::to_string).collect();
         let ctl = self.tool("dynamo-ctl");
@@ -86,21 +86,20 @@ impl Ready<'_> {
     }
 }
 
-/// What somebody who has added a node wants to know.
+/// The message printed when an extra node is ready.
 pub(super) struct Added<'a> {
     pub(super) layout: &'a Layout,
     pub(super) node: &'a NodeDir,
     pub(super) address: SocketAddr,
-    /// Whether it is a member already.
     pub(super) is_member: bool,
-    /// Whether tools take this cluster without being told.
+    /// Whether the profile is current, so tools need no `--profile`.
     pub(super) is_current: bool,
-    /// This program; the others lie beside it.
+    /// The path of this executable. The tools are in the same directory.
     pub(super) program: &'a Path,
 }
 
 impl Added<'_> {
-    /// The `ready` line, for programs; then, for people, what to type next, ready to be pasted.
+    /// A machine-readable `ready` line, followed by the next commands to paste.
     fn text(&self) -> String {
         let (name, ctl) = (self.node.name(), tool(self.program, "dynamo-ctl", self.layout, self.is_current));
         let mut lines = vec![format!("ready {} {name} {}", self.layout.profile, self.address), String::new()];
@@ -128,35 +127,35 @@ pub(super) fn selection(args: &DevArgs, layout: &Layout) -> String {
     dir.into_iter().chain(name).collect()
 }
 
-/// Says that a node that was added is there.
+/// Prints the ready message of an extra node.
 pub(super) fn added(added: &Added<'_>) {
     say(added.text());
 }
 
-/// Says that everything is ready.
+/// Prints the ready message of the cluster.
 pub(super) fn ready(ready: &Ready<'_>) {
     say(ready.text());
 }
 
-/// In a thread of its own: a reader that stands still holds up nothing else.
+/// Prints on a separate thread, so that a stalled reader blocks nothing else.
 fn say(text: String) {
     let print = move || {
         let mut stdout = std::io::stdout().lock();
-        // Whoever closed the pipe does not want to know; the nodes run all the same.
+        // A closed pipe must not affect the nodes.
         let _ = stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush());
     };
-    // A machine without a thread to spare runs no cluster.
+    // If no thread can be spawned, the cluster cannot run either.
     let _ = thread::Builder::new().name("report".into()).spawn(print);
 }
 
-/// A program that lies beside this one, as a shell takes it.
+/// The shell-quoted command for a tool next to this executable, with `--profile` if needed.
 fn tool(program: &Path, name: &str, layout: &Layout, is_current: bool) -> String {
     let path = program.with_file_name(name);
     let program = quoted(&path.to_string_lossy());
     if is_current { program } else { format!("{program} --profile {}", layout.profile) }
 }
 
-/// Says that a node has ended, and what brings it back.
+/// Reports that a node exited, and how to restart it.
 pub(super) fn ended(ended: &Ended, node: &NodeDir, program: &Path) {
     let again = run_again(node, program);
     let log = node.log();
@@ -164,17 +163,15 @@ pub(super) fn ended(ended: &Ended, node: &NodeDir, program: &Path) {
     stderr::write(&format!("  to restart it, run: {again}\n"));
 }
 
-/// Says that the nodes are being stopped.
 pub(super) fn stopping() {
     stderr::write("stopping the nodes\n");
 }
 
-/// Says that one node is being stopped.
 pub(super) fn stopping_one(node: &NodeDir) {
     stderr::write(&format!("stopping {}\n", node.name()));
 }
 
-/// Shows the end of a node's log, of a node that could not start.
+/// Prints the last log lines of a node that failed to start.
 pub(super) fn tail(log: &Path, tail: &str) {
     stderr::write(&format!("last lines of {}:\n", log.display()));
     for line in tail.lines() {

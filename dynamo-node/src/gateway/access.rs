@@ -19,7 +19,7 @@ use super::backend::{Backend, now_ms};
 use crate::audit;
 use crate::clients::Meter;
 
-/// The other end of a connection.
+/// The client on a gateway connection.
 #[derive(Debug, Clone)]
 pub(super) struct Caller {
     pub(super) from: SocketAddr,
@@ -37,16 +37,16 @@ pub(super) struct RateLimited {
     pub(super) wait: Duration,
 }
 
-/// What a caller has shown.
+/// The credentials that a client presented.
 #[derive(Debug, Clone)]
 pub(super) enum Proof {
     Nothing,
     Token(SecretHash),
-    /// TLS has verified it.
+    /// Already verified by TLS.
     Certificate(Arc<Identity>),
 }
 
-/// What a caller wants of a bucket.
+/// The kind of access that a request needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Access {
     Read,
@@ -54,12 +54,12 @@ pub(super) enum Access {
 }
 
 impl Caller {
-    /// The same caller with a token.
+    /// Returns a copy that presents `secret` as its token.
     pub(super) fn with_token(&self, secret: &[u8]) -> Self {
         Self { proof: Proof::Token(SecretHash::of(secret)), ..self.clone() }
     }
 
-    /// Whether it is let in at all. From now on, the connection's requests count for this credential.
+    /// Whether the credentials are valid. Also attributes the connection's subsequent requests to them.
     pub(super) fn is_admitted(&self, backend: &Backend) -> bool {
         let is_admitted = match (&self.proof, backend.declared()) {
             (Proof::Nothing, _) => {
@@ -82,7 +82,8 @@ impl Caller {
         is_admitted
     }
 
-    /// Makes sure that the node can judge the caller: its token may have been issued a moment ago, or revoked while the node was down.
+    /// Confirms that the metadata is current if it may be too stale to check the credentials: a token may
+    /// have just been issued, or revoked while the node was down.
     pub(super) async fn verify(&self, backend: &Backend) -> Result<(), Failure> {
         let is_in_doubt = match self.proof {
             Proof::Nothing => false,
@@ -92,7 +93,8 @@ impl Caller {
         if is_in_doubt { Box::pin(backend.confirm_metadata()).await } else { Ok(()) }
     }
 
-    /// Lets it in, or records the refusal in the audit. A node without metadata fails with a retryable error instead.
+    /// Authenticates the caller, recording a failure in the audit log. A node without metadata returns a
+    /// retryable error instead.
     pub(super) fn admit(&self, backend: &Backend) -> Result<(), Failure> {
         if self.is_admitted(backend) {
             return Ok(());
@@ -111,7 +113,7 @@ impl Caller {
         Err(self.refuse(backend, reason))
     }
 
-    /// Charges so many requests to the rate limit of its token, if there is one.
+    /// Charges `requests` against the token's rate limit, if it has one.
     pub(super) fn charge(&self, backend: &Backend, requests: u32) -> Result<(), RateLimited> {
         if matches!(self.proof, Proof::Token(_))
             && let Ok(declared) = backend.declared()
@@ -143,12 +145,12 @@ impl Caller {
         }
     }
 
-    /// Whether it has access to every bucket.
+    /// Whether the caller has access to every bucket.
     pub(super) fn sees_all(&self, state: &ClusterState) -> bool {
         self.grant(state).map_or(!matches!(self.proof, Proof::Token(_)), |grant| grant.buckets.is_empty())
     }
 
-    /// Refuses what its token does not allow.
+    /// Checks that the caller is authenticated and has `access` to `bucket`.
     pub(super) fn may(&self, backend: &Backend, access: Access, bucket: &Name) -> Result<(), Failure> {
         let declared = backend.declared();
         self.admit(backend)?;
@@ -182,7 +184,7 @@ impl Caller {
         }
     }
 
-    /// How the audit log names it.
+    /// The caller's identity for the audit log.
     pub(super) fn for_audit(&self, backend: &Backend) -> audit::Caller {
         match &self.proof {
             Proof::Nothing => audit::Caller::new(None, self.from),
@@ -201,7 +203,7 @@ impl Caller {
         }
     }
 
-    /// Whether a bucket is among those of its token.
+    /// Whether the caller's token, if any, covers `bucket`.
     pub(super) fn sees(&self, state: &ClusterState, bucket: &Name) -> bool {
         self.grant(state).is_none_or(|grant| grant.buckets.is_empty() || grant.buckets.contains(bucket))
     }

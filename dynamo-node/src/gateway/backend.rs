@@ -1,4 +1,4 @@
-//! Hands requests to this node's own core, as a client would over QUIC: with an id that stays the same at every retry.
+//! Submits requests to the local core. Like a QUIC client, it keeps the same request id across retries.
 
 mod metadata;
 mod update;
@@ -40,7 +40,7 @@ use crate::server::ServerContext;
 /// How long a request may take, with its retries.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A request that has less time left does not wait for its turn any longer.
+/// A request stops queueing once it has less than this much time left.
 const ATTEMPT_MIN: Duration = Duration::from_secs(1);
 
 tokio::task_local! {
@@ -48,7 +48,7 @@ tokio::task_local! {
     pub(super) static METER: Arc<Meter>;
 }
 
-/// What all connections share.
+/// State shared by all gateway connections.
 #[derive(Debug)]
 pub(super) struct Backend {
     pub(super) config: GatewayConfig,
@@ -65,7 +65,7 @@ pub(super) struct Backend {
     metadata: Metadata,
 }
 
-/// A bucket as requests need it.
+/// The bucket settings that requests need.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Bucket {
     pub(super) id: BucketId,
@@ -79,7 +79,7 @@ impl Bucket {
         Get { bucket: self.id, key, r: None, strict: None }
     }
 
-    /// A put with the bucket's own settings. As it stands, it deletes.
+    /// A put with the bucket's own settings. It is a delete unless the caller sets a value.
     pub(super) fn put(self, key: Key) -> Put {
         Put {
             bucket: self.id,
@@ -94,11 +94,11 @@ impl Bucket {
     }
 }
 
-/// What a get found.
+/// The result of a get, classified by sibling count.
 pub(super) enum Found<'a> {
     Nothing,
     One(&'a Sibling),
-    /// A value beside a deletion counts as two.
+    /// Includes a value that is concurrent with a tombstone.
     Several,
 }
 
@@ -112,7 +112,7 @@ impl<'a> Found<'a> {
     }
 }
 
-/// This machine's wall clock, in milliseconds since 1970.
+/// The local wall clock, in milliseconds since the Unix epoch.
 pub(super) fn now_ms() -> u64 {
     now_us() / 1_000
 }
@@ -123,7 +123,7 @@ fn now_us() -> u64 {
         .map_or(0, |since| u64::try_from(since.as_micros()).unwrap_or(u64::MAX))
 }
 
-/// The core has answered another question than was asked.
+/// The error for a response whose type does not match the request.
 pub(super) fn unexpected_response() -> Failure {
     Failure::Refused { reason: "internal error: unexpected response type; please report this bug".to_owned() }
 }
@@ -167,7 +167,7 @@ impl Backend {
         self.server.farthest_rtt_ms.load(Relaxed)
     }
 
-    /// A few seconds old.
+    /// The latest bucket usage, which may be a few seconds old.
     pub(super) fn usage(&self) -> Arc<UsageReport> {
         self.server.usage.latest()
     }
@@ -183,17 +183,17 @@ impl Backend {
         });
     }
 
-    /// A number that this start of the node gives out once.
+    /// A number that is unique within this process.
     pub(super) fn next_number(&self) -> u64 {
         self.requests.fetch_add(1, Relaxed)
     }
 
-    /// The cluster time, in milliseconds since 1970. Expiry and last-writer-wins go by it.
+    /// The cluster time, in milliseconds since the Unix epoch. Used for expiry and last-writer-wins.
     pub(super) fn now_ms(&self) -> u64 {
         self.now_us() / 1_000
     }
 
-    /// The same in microseconds.
+    /// The cluster time in microseconds.
     pub(super) fn now_us(&self) -> u64 {
         now_us().saturating_add_signed(self.server.clock_correction_ms.load(Relaxed).saturating_mul(1_000))
     }

@@ -1,4 +1,4 @@
-//! The table `[gateway]` of a node's configuration.
+//! The `[gateway]` table of a node's configuration.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -94,7 +94,7 @@ impl Default for GatewayConfig {
 }
 
 impl GatewayConfig {
-    /// The addresses that it listens on.
+    /// The configured listen addresses.
     pub fn addresses(&self) -> impl Iterator<Item = SocketAddr> {
         self.http_listen.into_iter().chain(self.redis_listen)
     }

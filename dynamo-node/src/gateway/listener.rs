@@ -29,7 +29,7 @@ use crate::descriptors::Budget;
 
 const STRANGER_MAX: Duration = Duration::from_secs(10);
 
-/// The kernel ends a connection whose other end takes nothing for so long.
+/// The TCP user timeout: the kernel closes a connection whose client accepts no data for this long.
 #[cfg(target_os = "linux")]
 const UNREAD_MAX: Duration = Duration::from_mins(1);
 
@@ -50,7 +50,7 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 /// The first byte of every TLS handshake.
 const TLS_RECORD: u8 = 0x16;
 
-/// What a port speaks.
+/// The protocol served on a port.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Protocol {
     Http,
@@ -98,12 +98,12 @@ impl Protocol {
     }
 }
 
-/// A connection, with TLS or without.
+/// A TLS or plaintext connection.
 trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
 
-/// One port.
+/// Serves one gateway port.
 #[derive(Clone)]
 pub(super) struct Listener {
     pub(super) protocol: Protocol,
@@ -120,13 +120,13 @@ struct Connections {
     /// Served connections that have not authenticated, oldest first.
     strangers: VecDeque<(Weak<AtomicBool>, AbortHandle)>,
     rejected: JoinSet<()>,
-    /// The same tasks, oldest first.
+    /// The tasks in `rejected`, oldest first.
     rejection_order: VecDeque<AbortHandle>,
     warned: Option<Instant>,
 }
 
 impl Connections {
-    /// Whether one more can be served. At the limit, the oldest unauthenticated connection is closed for it.
+    /// Returns whether another connection can be served. At the limit, evicts the oldest unauthenticated one.
     async fn free_a_slot(&mut self, limit: usize) -> bool {
         while self.served.try_join_next().is_some() {}
         self.strangers
@@ -276,7 +276,7 @@ impl Listener {
         };
         let (mut stream, proof): (Box<dyn Stream>, _) = if is_tls {
             self.handshake(stream, from).await.inspect_err(|error| {
-                // A port check that hangs up is no failure.
+                // A TCP health check that just disconnects is not a failure.
                 if error.kind() == io::ErrorKind::InvalidData {
                     meter.count(1, Some(ErrorKey::new(code::UNAUTHENTICATED, None)));
                 }

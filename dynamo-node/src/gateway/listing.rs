@@ -18,7 +18,7 @@ impl Walk {
         backend.declared().map(|_| Self(Some(Scan::new(bucket).after(after))))
     }
 
-    /// From a token on.
+    /// Starts at the token `first`.
     pub(super) fn starting_at(bucket: BucketId, first: Token) -> Self {
         let mut scan = Scan::new(bucket);
         scan.first = first;
@@ -33,7 +33,7 @@ impl Walk {
         self
     }
 
-    /// At most `limit` keys more, perhaps none; `None` at the end.
+    /// The next page of up to `limit` keys, which may be empty. `None` at the end.
     pub(super) async fn next(&mut self, backend: &Backend, limit: u32) -> Result<Option<Vec<Key>>, Failure> {
         let Some(scan) = &mut self.0 else { return Ok(None) };
         scan.limit = limit;

@@ -1,13 +1,13 @@
-//! The gateway lets applications in any language use the store, over HTTP and over the Redis protocol.
+//! Serves applications in any language over HTTP and the Redis protocol.
 //!
 //! | module | purpose |
 //! |---|---|
-//! | `config` | the table `[gateway]` |
+//! | `config` | the `[gateway]` table |
 //! | `listener`, `tls` | accept, limit and close connections |
 //! | `linger` | closes a connection without losing the last reply |
 //! | `memory`, `stats` | the budget that all connections share, and counters for INFO |
-//! | `access` | who a caller is, and what it may do |
-//! | `backend`, `listing`, `queue` | gets, puts and keys, handed to this node's own core |
+//! | `access` | authentication and authorisation |
+//! | `backend`, `listing`, `queue` | submit gets, puts and scans to the local core |
 //! | `http`, `redis` | the two protocols |
 
 mod access;

@@ -1,5 +1,5 @@
-//! While the core is overloaded, requests wait here in order. Clients of Redis do not retry, so a deep pipeline has to slow down
-//! rather than fail.
+//! Queues requests in order while the core is overloaded. Redis clients do not retry, so a deep pipeline must
+//! slow down rather than fail.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -8,16 +8,17 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout_at};
 
-/// So many have their turn at once on a LAN. The core takes them on however overloaded it is.
+/// The concurrency limit on a LAN. These requests bypass the core's load shedding.
 const AT_ONCE: usize = 64;
 
-/// As many more have their turn for each such step of round-trip time, or distance would limit the throughput.
+/// The limit grows by `AT_ONCE` for each such step of round-trip time, so that latency does not cap
+/// throughput.
 const ROUND_TRIP_STEP_MS: u64 = 10;
 
-/// The permits that a turn takes on a LAN.
+/// The permits that one request takes on a LAN.
 const PERMITS: u32 = 64;
 
-/// For so long after a refusal, requests take turns.
+/// How long the concurrency limit applies after the core rejects a request as busy.
 const AFTER_A_REFUSAL: Duration = Duration::from_secs(10);
 
 #[derive(Debug)]
@@ -31,12 +32,12 @@ impl Queue {
         Self { turns: Semaphore::new(AT_ONCE * PERMITS as usize), until: Mutex::new(Instant::now()) }
     }
 
-    /// The core has said that it is busy.
+    /// Records that the core rejected a request as busy.
     pub(super) fn refused(&self) {
         *self.until.lock().unwrap_or_else(PoisonError::into_inner) = Instant::now() + AFTER_A_REFUSAL;
     }
 
-    /// Waits for leave to ask the core. It is to be held until the answer comes.
+    /// Waits for a permit, which must be held until the response arrives. `None` if no limit applies.
     pub(super) async fn turn(
         &self,
         deadline: Instant,

@@ -31,7 +31,7 @@ struct State {
 }
 
 impl Backups {
-    /// Reads the history. A damaged file counts as empty.
+    /// Reads the history. A corrupt file counts as empty.
     pub(crate) fn load(&self, data_dir: &Path) {
         let mut state = self.lock();
         state.file = data_dir.join("backups.json");

@@ -20,7 +20,7 @@ static MEMORY_LIMIT: LazyLock<Option<u64>> = LazyLock::new(|| {
     machine.into_iter().chain(cgroup_limit(Path::new("/"))).min()
 });
 
-/// Opens the files while there are descriptors.
+/// Opens the `/proc` files early, while descriptors are still available.
 pub(crate) fn prepare() {
     LazyLock::force(&STATUS);
     LazyLock::force(&MEMORY_LIMIT);

@@ -12,26 +12,27 @@ use tokio::sync::{Notify, watch};
 use crate::inbox::NodeEvent;
 use crate::server::{ServerContext, peer};
 
-/// Longest pause between two dials of one node. Shorter than the transport's own: a member that comes back is wanted.
+/// The maximum backoff between dials. It is shorter than the transport's, so a returning member reconnects
+/// quickly.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// A connection attempt younger than this is not restarted when the peer dials in. The limit doubles with each
 /// restart, or two distant nodes could interrupt each other's handshakes indefinitely.
 const FRESH: Duration = Duration::from_millis(250);
 
-/// What dials one node.
+/// Maintains the outgoing connection to one peer.
 pub(super) struct Dialer {
     pub(super) node: NodeId,
     pub(super) endpoint: Endpoint,
     pub(super) addresses: watch::Receiver<SocketAddr>,
     pub(super) nudge: Arc<Notify>,
     pub(super) server: Arc<ServerContext>,
-    // The last failure that was logged: one line for each new kind of failure, not for each dial.
+    // The last error logged, so that repeated failures produce only one line.
     pub(super) complained: String,
 }
 
 impl Dialer {
-    /// Until the node is forgotten, or the runtime is gone.
+    /// Runs until the peer is removed or the runtime exits.
     pub(super) async fn keep(mut self) {
         let (mut failures, mut fresh) = (0, FRESH);
         loop {
@@ -62,7 +63,8 @@ impl Dialer {
         }
     }
 
-    /// One dial; `None` if there is reason to begin anew.
+    /// Makes one connection attempt. Returns `None` if it should restart because the peer dialled in or
+    /// moved.
     async fn dial(&mut self, address: SocketAddr, fresh: Duration) -> Option<Result<Connection, LinkError>> {
         let begun = Instant::now();
         let endpoint = self.endpoint.clone();
@@ -71,14 +73,14 @@ impl Dialer {
         loop {
             tokio::select! {
                 dialled = &mut dialled => return Some(dialled),
-                // A dial that began before the other end was there pauses ever longer between its packets.
+                // A handshake that started while the peer was down has backed off, so a new one is faster.
                 () = self.nudge.notified() => if begun.elapsed() > fresh { return None },
                 _ = self.addresses.changed() => return None,
             }
         }
     }
 
-    /// Until the link is lost; `false` once nobody listens.
+    /// Reads from the connection until it is lost. Returns `false` if the runtime has exited.
     async fn tend(&mut self, connection: Connection) -> bool {
         let linked = NodeEvent::Linked { node: self.node, connection: connection.clone() };
         if self.server.dispatcher.done.send(linked).is_err() {
@@ -115,7 +117,7 @@ impl Dialer {
     }
 }
 
-/// A connection to the node that is meant, and to no other that answers at its address.
+/// Connects to `address`, and verifies that the certificate there belongs to `node`.
 async fn dial(endpoint: &Endpoint, node: NodeId, address: SocketAddr) -> Result<Connection, LinkError> {
     let connection = endpoint.dial(address, Plane::Peer).await?;
     let found = connection.identity();

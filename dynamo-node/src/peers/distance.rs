@@ -14,10 +14,10 @@ use tokio::task::JoinSet;
 
 const FAR: Duration = Duration::from_micros(FAR_RTT_US);
 
-/// On a busy machine the first samples are too high. Until it has so many seconds of them, an estimate can only fall.
+/// On a busy machine the first samples are too high, so the estimate can only fall until there are this many.
 const SETTLE_SECONDS: usize = 2;
 
-/// Within one zone, distance is unlikely and takes more evidence.
+/// A high round-trip time is unlikely within one zone, so it needs more samples.
 const SETTLE_SECONDS_IN_ZONE: usize = 30;
 
 /// The route is longer if every sample in the window exceeds the minimum by this much.
@@ -31,7 +31,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_millis(900);
 
 #[derive(Debug, Default)]
 pub(super) struct Distance {
-    /// It outlives an outage.
+    /// The current estimate, which is kept across outages.
     base: Option<Duration>,
     reported: Option<Duration>,
     lowest: Option<Duration>,
@@ -87,7 +87,8 @@ impl Distance {
     }
 }
 
-/// One after the other, so that a single stall does not delay them all.
+/// Sends probes sequentially, so that one stall cannot delay them all, and returns the lowest round-trip
+/// time.
 async fn fastest_echo(endpoint: Endpoint, address: SocketAddr, count: usize) -> Option<Duration> {
     let mut times = Vec::new();
     for _ in 0..count {

@@ -39,24 +39,24 @@ use distance::Distance;
 use overflow::Overflow;
 use quality::Quality;
 
-/// Envelopes that are kept for a node before its first link.
+/// The number of messages buffered for a peer before its first connection.
 const EARLY_MAX: usize = 64;
 
-/// Every other node that can be reached, or is being tried.
+/// The connection state of every known peer.
 #[derive(Debug)]
 pub(crate) struct Peers {
     me: NodeId,
     endpoint: Endpoint,
     server: Arc<ServerContext>,
     table: BTreeMap<NodeId, Peer>,
-    /// What nodes with lower ids have dialled and speak on. They may do so before they are known.
+    /// Active incoming connections from nodes with lower ids. These nodes may not be in `table` yet.
     theirs: BTreeMap<NodeId, Connection>,
     dropped: AtomicU64,
     overflow: Overflow,
     seeds: Seeds,
 }
 
-/// What one turn says to other nodes, gathered for each of them.
+/// The outgoing messages of one turn, bundled per peer.
 #[derive(Debug, Default)]
 pub(crate) struct Outbox(Vec<(NodeId, Bundles)>);
 
@@ -67,28 +67,28 @@ struct Peer {
     dialer: AbortHandle,
     link: Link,
     is_member: bool,
-    // The newest start that was heard of; a newer one makes the link worthless.
+    // The highest boot number seen. A higher one suggests that the connection is stale.
     boot: Boot,
     staleness: Staleness,
     quality: Quality,
     distance: Distance,
 }
 
-/// The signs that a link leads to an earlier process. It takes both, and they may be seen in either order.
+/// Evidence that a connection leads to the peer's previous process. Both signs are required, in either order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Staleness {
-    /// The link was made after the node was last heard, so no sign counts yet.
+    /// The connection is newer than the peer's last message, so signs are ignored for now.
     Fresh,
     NoSign,
-    /// The node has spoken on a new connection.
+    /// The peer has sent a message on a new incoming connection.
     NewConnection,
-    /// Its start number has risen. A wiped node raises it without restarting (invariant M4).
+    /// The peer's boot number has increased. A wiped node raises it without restarting (invariant M4).
     NewBoot,
 }
 
 #[derive(Debug)]
 enum Link {
-    /// None has stood yet.
+    /// Never connected yet. Holds the buffered messages.
     Early(Mutex<VecDeque<Envelope>>),
     Up(Connection),
     Lost,
@@ -116,7 +116,7 @@ impl Drop for Peer {
 }
 
 impl Peers {
-    /// Nobody is known yet but by `seeds`; `own` is where this node itself is reached.
+    /// Starts with no peers, and begins probing `seeds`. `own` holds this node's addresses.
     pub(crate) fn new(
         own: [SocketAddr; 2],
         endpoint: Endpoint,
@@ -137,7 +137,7 @@ impl Peers {
         }
     }
 
-    /// Learns where a node can be reached.
+    /// Adds a peer, or updates its address.
     pub(crate) fn meet(&mut self, node: NodeId, address: SocketAddr) {
         if node == self.me {
             return;
@@ -150,15 +150,15 @@ impl Peers {
         }
     }
 
-    /// A node answers at a seed's address. Where it is linked already, that is no news.
+    /// Handles a node discovered at a seed address. Ignored if the node is already connected.
     pub(crate) fn found(&mut self, node: NodeId, address: SocketAddr) {
         if !self.table.get(&node).is_some_and(Peer::is_up) {
             self.meet(node, address);
         }
     }
 
-    /// From now on these are the members. Whoever was one and is not is forgotten; whoever waits to become one is kept
-    /// for as long as it is linked.
+    /// Replaces the set of members. Former members are dropped, and nodes waiting to join are kept while they
+    /// are connected.
     pub(crate) fn set_members(&mut self, members: &BTreeMap<NodeId, SocketAddr>) {
         self.table.retain(|node, peer| members.contains_key(node) || (peer.is_up() && !peer.is_member));
         for (&node, &address) in members {
@@ -171,7 +171,7 @@ impl Peers {
         self.seeds.tell(&Reached { is_member: true, linked: linked.collect() });
     }
 
-    /// Sends if it can.
+    /// Sends a message without blocking, or counts it as dropped.
     pub(crate) fn send(&self, envelope: &Envelope) {
         let taken = match self.table.get(&envelope.to).map(|peer| &peer.link) {
             Some(Link::Up(connection)) => tell(&self.overflow, connection, envelope),
@@ -186,7 +186,7 @@ impl Peers {
         }
     }
 
-    /// The same, together with the rest of a turn: at [`Self::flush`] at the latest.
+    /// Adds a message to the turn's outbox. It is sent by [`Self::flush`] at the latest.
     pub(crate) fn gather(&self, envelope: &Envelope, outbox: &mut Outbox) {
         let Some(connection) = self.connection(envelope.to) else { return self.send(envelope) };
         let bundles = outbox.of(envelope.to);
@@ -202,7 +202,7 @@ impl Peers {
         }
     }
 
-    /// Sends what was gathered.
+    /// Sends the messages in `outbox`.
     pub(crate) fn flush(&self, outbox: &mut Outbox) {
         for (node, Bundles { tells, .. }) in
             outbox.0.iter_mut().take_while(|(_, bundles)| !bundles.is_empty())
@@ -222,7 +222,8 @@ impl Peers {
         }
     }
 
-    /// The connection for gets and puts. Theirs has to lead where ours does: a clone of the node may have called, too.
+    /// The connection for gets and puts. An incoming one is used only if its remote end matches the outgoing
+    /// one's, since a clone of the peer may also have connected.
     fn shared_connection(&self, node: NodeId) -> Option<&Connection> {
         let ours = self.connection(node)?;
         let end = |connection: &Connection| (connection.remote_addr(), connection.protocol());
@@ -234,12 +235,12 @@ impl Peers {
         )
     }
 
-    /// The nodes to which a link stands.
+    /// The peers with an established outgoing connection.
     pub(crate) fn linked_nodes(&self) -> Vec<NodeId> {
         self.table.iter().filter(|(_, peer)| peer.is_up()).map(|(&node, _)| node).collect()
     }
 
-    /// Sends what nobody misses if it does not go: an older release does not take it.
+    /// Sends an optional message, which older releases may not support. A failure is not counted as a drop.
     pub(crate) fn offer(&self, envelope: &Envelope) {
         if let Some(connection) = self.connection(envelope.to) {
             tell(&self.overflow, connection, envelope);
@@ -254,7 +255,7 @@ impl Peers {
             let Some(peer) = self.table.get_mut(&node) else { continue };
             let (minimum, smoothed) =
                 (paths.iter().map(|path| path.min_rtt), paths.iter().map(|path| path.rtt));
-            // During an outage, QUIC's times stand still.
+            // QUIC's round-trip estimates do not update during an outage.
             peer.distance.measure(minimum.min().zip(smoothed.min()).filter(|_| liveness != Liveness::Down));
             peer.distance.probe(&self.endpoint, *peer.address.borrow());
             let has_loss = peer.quality.count(paths, liveness == Liveness::Down);
@@ -283,12 +284,13 @@ impl Peers {
         }
     }
 
-    /// How many envelopes were not sent.
+    /// The number of messages dropped since startup.
     pub(crate) fn dropped(&self) -> u64 {
         self.dropped.load(Relaxed)
     }
 
-    /// A dial has succeeded. `false` if nobody wants the link any more.
+    /// Installs an outgoing connection, and sends the buffered messages. Returns `false` if the peer has been
+    /// removed.
     pub(crate) fn linked(&mut self, node: NodeId, connection: Connection) -> bool {
         let Some(peer) = self.table.get_mut(&node) else { return false };
         if let Link::Early(kept) = &mut peer.link {
@@ -301,7 +303,7 @@ impl Peers {
         true
     }
 
-    /// The link is lost. `false` if there was none.
+    /// Marks the outgoing connection as lost. Returns `false` if there was none.
     pub(crate) fn unlinked(&mut self, node: NodeId) -> bool {
         let Some(peer) = self.table.get_mut(&node) else { return false };
         let was_up = matches!(std::mem::replace(&mut peer.link, Link::Lost), Link::Up(_));
@@ -309,7 +311,7 @@ impl Peers {
         was_up
     }
 
-    /// A node has called: it can be reached, so there is no point in waiting longer before dialling it.
+    /// Handles an incoming connection. The peer is evidently reachable, so its dial backoff is cut short.
     pub(crate) fn called(&self, node: NodeId) {
         if let Some(peer) = self.table.get(&node)
             && !peer.is_up()
@@ -318,7 +320,8 @@ impl Peers {
         }
     }
 
-    /// A node speaks on a connection that it has dialled. Release 0.1 does not listen there.
+    /// Handles the first message on an incoming connection. Release 0.1 does not read from connections that
+    /// it dialled, so those are not shared.
     pub(crate) fn speaks(&mut self, node: NodeId, connection: Connection) {
         if let Some(peer) = self.table.get_mut(&node) {
             peer.suspect_link(Staleness::NewConnection);
@@ -329,8 +332,9 @@ impl Peers {
         }
     }
 
-    /// A node has spoken. After a restart of it an old link leads to nobody; the network alone would take
-    /// seconds to notice. A fresh one was made while it started, and carries the answers to its first requests.
+    /// Checks a message's boot number for a restart, which leaves a dead connection that the transport would
+    /// take seconds to notice. A fresh connection is kept: it was made during the peer's startup, and carries
+    /// the responses to its first requests.
     pub(crate) fn heard(&mut self, node: NodeId, boot: Boot) {
         let Some(peer) = self.table.get_mut(&node) else { return };
         if boot > peer.boot {
@@ -374,7 +378,8 @@ impl Peers {
 }
 
 impl Outbox {
-    /// Those in use come first. The room of the others is taken for any node, so that there are no more than one turn needs.
+    /// The bundles for `to`. Entries in use come first, and empty ones are reused for any peer, so there are
+    /// never more than one turn needs.
     fn of(&mut self, to: NodeId) -> &mut Bundles {
         let place = self.0.iter().position(|(node, bundles)| *node == to || bundles.is_empty());
         let place = place.unwrap_or_else(|| {
@@ -387,7 +392,7 @@ impl Outbox {
     }
 }
 
-/// Sends over a link, in the protocol of the other end; `false` if it did not go.
+/// Sends a message in the peer's protocol version. Returns `false` if it was dropped.
 fn tell(overflow: &Overflow, connection: &Connection, envelope: &Envelope) -> bool {
     match encode_for(connection.protocol(), envelope) {
         Ok(payload) => overflow.tell(connection, payload),

@@ -12,7 +12,7 @@ use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
-/// The most bytes that wait, for all links together.
+/// The limit on waiting bytes, across all connections.
 const BYTES_MAX: usize = 192 << 20;
 
 /// How long a message waits before it is dropped.
@@ -29,7 +29,7 @@ impl Overflow {
         Self { bytes: Arc::new(Semaphore::new(BYTES_MAX)), runtime: Handle::current() }
     }
 
-    /// Queues a message without blocking. False if it was dropped at once.
+    /// Queues a message without blocking. Returns `false` if it was dropped immediately.
     pub(super) fn tell(&self, connection: &Connection, payload: Bytes) -> bool {
         if payload.len() <= QUICK_PAYLOAD_BYTES_MAX {
             return connection.try_tell(payload).is_ok();

@@ -19,7 +19,7 @@ const SETTLE_SECONDS: u8 = 3;
 
 const SMALL_BYTES: usize = 16;
 
-/// The least that QUIC requires of a path.
+/// The minimum datagram size that QUIC requires of a path.
 const LARGE_BYTES: usize = 1_200;
 
 /// Random loss must not look like a black hole: it takes twelve large probes lost in a row.

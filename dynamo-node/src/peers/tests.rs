@@ -1,4 +1,4 @@
-//! The table of one node, over real connections to another.
+//! Tests of one node's peer table, using real connections to a second node.
 
 use dynamo_core::ids::{OpId, ShardCount};
 use dynamo_core::message::Body;
@@ -15,14 +15,14 @@ use crate::server::peer;
 const LOWER: NodeId = NodeId(1);
 const HIGHER: NodeId = NodeId(2);
 
-/// A node that has dialled another.
+/// A node with an outgoing connection to a peer.
 struct Pair {
     authority: Authority,
     peers: Peers,
     inbox: Inbox,
     server: Arc<ServerContext>,
     there: Endpoint,
-    /// What the node has dialled, from here and from there.
+    /// The local and remote ends of the outgoing connection.
     ours: (Connection, Connection),
     _dir: TempDir,
 }
@@ -31,7 +31,7 @@ fn window() -> Window {
     Window::days_from(Clock::system().now(), 1)
 }
 
-/// A queue holds two of the long messages below.
+/// Binds an endpoint whose send queue holds two of the large test messages.
 fn endpoint(authority: &Authority, node: NodeId) -> Endpoint {
     let subject = Subject::Node { node, name: format!("node-{}", node.0).parse().unwrap() };
     let issued = authority.issue(&subject, window()).unwrap();
@@ -63,7 +63,7 @@ impl Pair {
         Self { authority, peers, inbox, server, there, ours: (connection, accepted), _dir: dir }
     }
 
-    /// The other node dials from an endpoint, and speaks. Returns its end.
+    /// Connects from `endpoint` and sends a ping. Returns the dialling end.
     async fn is_called_from(&mut self, endpoint: &Endpoint) -> Connection {
         let here = &self.peers.endpoint;
         let (dialled, accepted) = tokio::join!(endpoint.dial(here.local_addr(), Plane::Peer), here.accept());
@@ -79,7 +79,8 @@ impl Pair {
         }
     }
 
-    /// Sends as a shard does, and says whether it arrives on what the other node has dialled.
+    /// Sends a message as a shard would, and returns whether it arrives on the connection that the peer
+    /// dialled.
     async fn sends_on(&self, theirs: &Connection) -> bool {
         let (envelope, mut outbox) =
             (ping(self.peers.me, self.there.identity().node.unwrap()), Outbox::default());

@@ -6,7 +6,7 @@ use shared::wire::look::StoreStatus;
 const RECORDS_PER_SECOND: u128 = 25_000;
 const BYTES_PER_SECOND: u128 = 30 << 20;
 
-/// The time that a node needs to receive so many bytes of records like those in `store`, in milliseconds.
+/// The milliseconds that a node needs to receive `bytes` of records, at the average record size of `store`.
 pub(super) fn receive_ms(bytes: u64, store: &StoreStatus, max_percent: u8) -> u64 {
     let bytes = u128::from(bytes);
     let records = (bytes * u128::from(store.records)).checked_div(store.stored_bytes.into()).unwrap_or(0);

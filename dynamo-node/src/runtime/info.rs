@@ -16,7 +16,7 @@ use crate::info::process;
 use crate::server::ServerContext;
 
 impl Runtime {
-    /// Returns the request if it is about something else.
+    /// Handles a request about the process itself, or returns any other request unchanged.
     pub(super) fn serve_info(&self, ask: Ask, to: ReplyTo) -> Option<(Ask, ReplyTo)> {
         let info = &self.server.info;
         match (ask, to) {

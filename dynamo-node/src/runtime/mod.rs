@@ -47,29 +47,29 @@ use crate::vitals::Monitor;
 use worker::StoreWork;
 pub(crate) use worker::Worker;
 
-/// How long requests that are under way may go on when the node is told to stop.
+/// How long requests in flight may continue after a stop.
 const FINISH_WITHIN: Duration = Duration::from_secs(5);
 
-/// How often the core is told what the store holds, in milliseconds. Plans are made from it: people read them for
-/// minutes, and the disk's numbers are a second old anyway.
+/// How often the core gets the store's size and free space. These feed ring plans, which operators review for
+/// minutes, and the disk figures are a second old anyway.
 const LOAD_EVERY_MS: u64 = 5_000;
 
-/// Under these the runtime itself asks, once a second, for what telemetry tells of; callers' numbers begin above the
-/// first, and end below the others.
+/// Call ids reserved for the runtime's telemetry queries, made once a second. External calls use the ids in
+/// between.
 const OWN_STATUS: CallId = CallId(0);
 const OWN_TRANSFERS: CallId = CallId(u64::MAX);
 const OWN_CONFLICTS: CallId = CallId(u64::MAX - 1);
 
-/// How the runtime ended.
+/// Why the runtime exited.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Ended {
-    /// It was told to, and everything that was under way is finished.
+    /// It was asked to stop, and the requests in flight have finished or timed out.
     Stopped,
-    /// The store is of no more use, in its words.
+    /// The store failed with this error.
     Poisoned(String),
 }
 
-/// What the runtime is made of.
+/// The core, and the I/O components that execute its effects.
 pub(crate) struct Runtime {
     pub(crate) node: Node,
     pub(crate) store: Store,
@@ -77,34 +77,34 @@ pub(crate) struct Runtime {
     pub(crate) endpoint: Endpoint,
     pub(crate) server: Arc<ServerContext>,
     pub(crate) clocks: Clocks,
-    /// One for each shard. Only its own task locks it, so nobody ever waits there.
+    /// One per shard. Only the shard's task locks it, so the mutex is uncontended.
     pub(crate) workers: Vec<Mutex<Worker>>,
-    /// What the core wants to have done; from the start, what it wanted when it was made.
+    /// Effects awaiting execution, initially those from constructing the core.
     pub(crate) effects: Effects,
-    /// Calls of onlookers and administrators under way.
+    /// Status and admin calls in flight.
     pub(crate) waiting: HashMap<CallId, ReplyTo>,
     pub(crate) calls: u64,
-    /// Ends each second. The workers count.
+    /// Marks the end of each second. The workers' recorders hold the measurements.
     pub(crate) recorder: Recorder,
     pub(crate) archiver: Archiver,
-    /// As they were at the end of the last second.
+    /// The transfers as of the end of the last second.
     pub(crate) transfers: Vec<Transfer>,
     pub(crate) background: Option<BackgroundStatus>,
     pub(crate) conditional: Conditional,
     pub(crate) auditor: Auditor,
-    /// Calls of administrators under way, as they stand in the audit.
+    /// The audit entries of the admin calls in flight.
     pub(crate) audited: HashMap<CallId, Asked>,
     pub(crate) monitor: Box<Monitor>,
-    /// What the others were last told of this machine.
+    /// The machine description last sent to peers.
     pub(crate) described: Machine,
-    /// When the core is next told what the store holds.
+    /// When the next load report is due.
     pub(crate) load_at: time::Instant,
-    /// Until when what is under way may be finished; `None`: nobody has said stop.
+    /// The deadline for finishing requests in flight, or `None` if no stop was requested.
     pub(crate) stop_by: Option<tokio::time::Instant>,
 }
 
 impl Runtime {
-    /// Until it is told to stop, or the store fails. Hands back the store, to be closed.
+    /// Runs until it is stopped or the store fails. Returns the store for the caller to close.
     pub(crate) async fn run(mut self, inboxes: Inboxes) -> (Ended, Store) {
         self.adopt();
         self.perform();
@@ -124,12 +124,12 @@ impl Runtime {
             runtime.monitor.machine.last_words = Some(LastWords::Failed(reason.clone()));
             runtime.describe();
         }
-        // The links end with the runtime, and its last words are still on them.
+        // Let the final machine description reach the peers before the runtime drops its connections.
         tokio::time::sleep(Duration::from_millis(50)).await;
         (ended, runtime.store)
     }
 
-    /// One turn of the node, with its shards.
+    /// Runs one turn of the node, with exclusive access to its shards.
     fn take_turn(&mut self, batch: &mut Vec<NodeEvent>) -> Option<Ended> {
         let mut shards = Vec::with_capacity(self.workers.len());
         for worker in self.workers.iter_mut().map(worker_of) {
@@ -161,7 +161,7 @@ impl Runtime {
         self.waiting.len() + self.workers.iter().map(|worker| worker::lock(worker).calls.len()).sum::<usize>()
     }
 
-    /// Tells the core what the store holds and what room it has, if it is time.
+    /// Reports the store's size and free space to the core, if a report is due.
     fn tell_load(&mut self, now: time::Now) {
         if now.monotonic < self.load_at {
             return;
@@ -182,7 +182,7 @@ impl Runtime {
         self.server.farthest_rtt_ms.store(self.node.farthest_rtt_ms(), Relaxed);
     }
 
-    /// Tells the core what happened.
+    /// Feeds timers, store completions and a batch of events to the core.
     fn take(&mut self, batch: &mut Vec<NodeEvent>) -> Option<Ended> {
         let now = self.clocks.now();
         self.tell_load(now);
@@ -309,7 +309,7 @@ impl Runtime {
                 let report = self.report(now, &query, responder.protocol());
                 return answer(responder, &report);
             }
-            // The gateway sends none.
+            // The gateway sends no queries.
             (Ask::Query(_), _) => return,
             (Ask::Look(look), to) => Input::Look(self.call(to), look),
             (Ask::Admin(change), to) => {
@@ -324,7 +324,7 @@ impl Runtime {
         self.node.handle(now, input, &mut self.effects);
     }
 
-    /// A refill may be over within a second, so this is looked at more often.
+    /// Checks for missing data on every turn, because a rebuild can finish within a second.
     fn note_loss(&mut self, now: time::Now) {
         self.monitor.lacks_data(now, self.node.lacks_data(), self.node.boot());
         if self.monitor.machine.loss != self.described.loss {
@@ -332,7 +332,7 @@ impl Runtime {
         }
     }
 
-    /// Tells the others of this machine, if anything is new.
+    /// Sends the machine description to connected peers if it has changed.
     fn describe(&mut self) {
         if self.described != self.monitor.machine {
             self.described = self.monitor.machine.clone();
@@ -353,7 +353,7 @@ impl Runtime {
         call
     }
 
-    /// Does what the core asked for. What the store can tell at once the core hears at once, and what it asks for then is done, too.
+    /// Executes the core's effects. Store cache hits are fed straight back, until no effects remain.
     fn perform(&mut self) {
         let (mut effects, mut work) = (std::mem::take(&mut self.effects), StoreWork::default());
         while !effects.is_empty() {
@@ -370,11 +370,11 @@ impl Runtime {
             let now = self.clocks.now();
             work.submit(&self.store).for_each(|input| self.node.handle(now, input, &mut effects));
         }
-        // Its room is kept for the next time.
+        // Reuse the allocation.
         self.effects = effects;
     }
 
-    /// A key is counted by one worker only.
+    /// Routes a measurement to a worker's recorder, so that each key is counted by only one.
     fn measure(&mut self, measure: &Measure) {
         let index = match measure {
             Measure::Answered { token, .. } => self.server.dispatcher.shards.of(*token).index(),
@@ -414,7 +414,7 @@ impl Runtime {
         }
     }
 
-    /// Once it is in the audit.
+    /// Sends an admin response once its result is in the audit log.
     fn tell_administrator(&mut self, call: CallId, result: &AdminResult, to: ReplyTo) {
         tracing::info!(?result, "admin request completed");
         let Some(asked) = self.audited.remove(&call) else { return };
@@ -422,7 +422,7 @@ impl Runtime {
         self.auditor.answered(asked, result, version, move || to.send(Reply::Admin(told)));
     }
 
-    /// Takes addresses and version from the state in force, if there is one.
+    /// Propagates the current cluster metadata, if any, to the server, the endpoint and the peer table.
     fn adopt(&mut self) {
         let Some(declared) = self.node.declared() else { return };
         self.server.state_version.store(declared.state.version, Relaxed);
@@ -443,7 +443,7 @@ impl Runtime {
     }
 }
 
-/// The node's own task.
+/// The event loop of the node's task.
 async fn serve(runtime: &RwLock<Runtime>, mut inbox: Inbox) -> Ended {
     let (mut batch, mut alarm) = (Vec::with_capacity(BATCH_MAX), Alarm::new());
     loop {
@@ -477,7 +477,7 @@ fn worker_of(worker: &mut Mutex<Worker>) -> &mut Worker {
     worker.get_mut().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Waits until then; for ever if nobody has said when.
+/// Sleeps until the deadline, or forever if there is none.
 async fn patience(until: Option<tokio::time::Instant>) {
     match until {
         Some(until) => tokio::time::sleep_until(until).await,

@@ -20,7 +20,7 @@ use crate::store::RangeSize;
 use crate::telemetry::Observed;
 
 impl Runtime {
-    /// Fills in what only the daemon knows.
+    /// Adds the fields that only the daemon knows to a status response, and sends it.
     pub(super) fn show(&self, mut result: LookResult, responder: Responder) {
         match &mut result {
             Ok(Seen::Whoami(whoami)) => {
@@ -95,7 +95,7 @@ impl Runtime {
         status.store = self.store.status();
     }
 
-    /// What is stored of each range of the ring that holds anything.
+    /// The record count and size of each non-empty token range.
     fn stored(&self) -> Vec<StoredRange> {
         let sizes = (0..=u8::MAX).zip(self.store.bytes_by_range());
         let held = sizes.filter(|(_, size)| size.records > 0);

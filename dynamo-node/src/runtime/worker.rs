@@ -23,22 +23,22 @@ use crate::store::Store;
 use crate::telemetry::Recorder;
 use crate::telemetry::recorder::Second;
 
-/// The number of a call is a count times this, plus the place of its worker.
+/// A call id is a sequence number times this, plus the worker's index.
 const CALLS_APART: usize = 8;
 
-/// What belongs to one shard.
+/// The runtime state of one shard.
 pub(crate) struct Worker {
     pub(super) id: ShardId,
     /// `None` during a turn of the node.
     pub(super) shard: Option<Shard>,
-    /// When its task wakes at the latest.
+    /// The deadline by which the shard's task will wake.
     pub(super) wakes_at: Option<Instant>,
-    /// Requests under way.
+    /// Requests in flight.
     pub(super) calls: HashMap<CallId, ReplyTo>,
-    /// Who was heard since the node's last turn, and when last.
+    /// The peers heard from since the node's last turn, with the time of each one's latest message.
     pub(super) heard: Vec<(NodeId, Boot, Now)>,
     pub(super) recorder: Recorder,
-    /// A second that is over, until the node takes it.
+    /// The measurements of a completed second, until the node collects them.
     ended: Option<Second>,
     last_call: CallId,
     entropy: Entropy,
@@ -47,7 +47,7 @@ pub(crate) struct Worker {
     outbox: Outbox,
 }
 
-/// Works until it is aborted.
+/// The event loop of a shard's task. Runs until it is aborted.
 pub(super) async fn work(runtime: Arc<RwLock<Runtime>>, id: ShardId, mut inbox: Inbox<ShardEvent>) {
     let (mut batch, mut alarm) = (Vec::with_capacity(BATCH_MAX), Alarm::new());
     loop {
@@ -74,13 +74,13 @@ pub(super) async fn work(runtime: Arc<RwLock<Runtime>>, id: ShardId, mut inbox: 
     }
 }
 
-/// A worker that panics ends the node, so nobody sees what it left half done.
+/// Ignores poisoning: a worker panic stops the node, so inconsistent state is never used.
 pub(super) fn lock(worker: &Mutex<Worker>) -> MutexGuard<'_, Worker> {
     worker.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Worker {
-    /// One that has no shard yet. `seed` is 256 random bits.
+    /// Creates a worker without a shard. `seed` must be random.
     pub(crate) fn new(id: ShardId, now: Now, seed: [u8; 32]) -> Self {
         Self {
             id,
@@ -98,12 +98,12 @@ impl Worker {
         }
     }
 
-    /// The place of the worker that took a request on.
+    /// The index of the worker that accepted a request.
     pub(super) fn index_of(call: CallId) -> usize {
         usize::try_from(call.0 % CALLS_APART as u64).unwrap_or_default()
     }
 
-    /// What was counted up to the second that runs now.
+    /// Takes the measurements made before the current second.
     pub(super) fn take_second(&mut self, now: Now) -> Option<Second> {
         self.roll(now);
         self.ended.take()
@@ -115,7 +115,7 @@ impl Worker {
         }
     }
 
-    /// Tells the shard what happened, and performs what it asks for. Says when it wants the next turn.
+    /// Feeds a batch of events to the shard and executes its effects. Returns the shard's next deadline.
     fn take_turn(&mut self, runtime: &Runtime, batch: &mut Vec<ShardEvent>) -> Option<Instant> {
         let (now, dispatcher) = (runtime.clocks.now(), &runtime.server.dispatcher);
         self.roll(now);
@@ -154,7 +154,7 @@ impl Worker {
         self.perform(runtime, now);
         let shard = self.shard.as_ref()?;
         if !with_news.is_empty() || shard.has_news() || runtime.stop_by.is_some() {
-            // A node that has ended has no use for them.
+            // Fails only if the node's task has exited.
             _ = dispatcher.done.send(NodeEvent::Said(with_news));
         }
         self.wakes_at = shard.deadline();
@@ -165,7 +165,8 @@ impl Worker {
         self.shard.as_mut()?.handle(&runtime.node, &mut self.entropy, now, input, &mut self.effects)
     }
 
-    /// Hands back an envelope that has news of its sender: those are for the node.
+    /// Feeds a peer message to the shard. Returns it if it changes the sender's state, which only the node
+    /// can handle.
     fn hear(&mut self, runtime: &Runtime, now: Now, envelope: Envelope) -> Option<Envelope> {
         let heard = (envelope.from, envelope.boot, now);
         if let Some(Input::Peer(envelope)) = self.tell(runtime, now, Input::Peer(envelope)) {
@@ -207,7 +208,7 @@ impl Worker {
                     }
                 }
             }
-            // Its room is kept for the next time.
+            // Reuse the allocation.
             self.effects = effects;
             for input in work.submit(&runtime.store) {
                 self.tell(runtime, now, input);
@@ -217,7 +218,7 @@ impl Worker {
         runtime.peers.flush(&mut self.outbox);
     }
 
-    /// Answers a client.
+    /// Sends a response to a client.
     pub(super) fn reply(&mut self, call: CallId, response: Response) {
         if let Err(failure) = &response.result {
             tracing::debug!(call = call.0, code = failure.code(), %failure, "request failed");
@@ -228,7 +229,7 @@ impl Worker {
     }
 }
 
-/// What one turn has for the store, gathered so that each lane is woken once.
+/// The store operations of one turn, batched so that each store shard is woken once.
 #[derive(Default)]
 pub(super) struct StoreWork {
     ops: Vec<(Ticket, StoreOp)>,
@@ -244,7 +245,7 @@ impl StoreWork {
         }
     }
 
-    /// Gives the store what needs a lane, and hands out what it could tell at once.
+    /// Submits the queued operations, and returns the cache hits as inputs for the core.
     pub(super) fn submit(&mut self, store: &Store) -> impl Iterator<Item = Input> + use<'_> {
         if !self.ops.is_empty() {
             store.submit(self.ops.drain(..));

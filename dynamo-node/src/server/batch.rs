@@ -1,4 +1,4 @@
-//! Splits a batch into ordinary requests for the shards, and joins their answers.
+//! Splits a batch into ordinary requests for the shards, and combines their responses.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -14,10 +14,10 @@ use super::ServerContext;
 use crate::clients::{Meter, Operation};
 use crate::inbox::{ClientAsk, Intake, ReplyTo, answer_counted};
 
-/// The most bytes of values in a response. The client repeats the gets that do not fit.
+/// The limit on value bytes in a response. The client retries the gets that do not fit.
 const VALUE_BYTES_MAX: usize = 8 << 20;
 
-/// Adds a request for each item to `asks`, and answers once all have ended.
+/// Appends one request per item, and responds once all have completed.
 pub(super) fn split(
     server: &ServerContext,
     meter: &Arc<Meter>,

@@ -91,7 +91,7 @@ pub(super) async fn record_deletion(
     }
 }
 
-/// Answers with lines of the audit.
+/// Responds with a page of the audit log.
 pub(super) async fn show_audit(auditor: Auditor, after: u64, limit: u32, responder: Responder) {
     let lines = auditor.read(after, limit).await;
     let seen = lines.map(Seen::Audit).map_err(|error| {

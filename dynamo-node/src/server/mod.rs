@@ -41,9 +41,9 @@ pub(crate) struct ServerContext {
     pub(crate) node: NodeId,
     pub(crate) name: Name,
     pub(crate) dispatcher: Dispatcher,
-    /// The version of the state in force; zero: none.
+    /// The current cluster metadata version, or 0 if the node has none.
     pub(crate) state_version: AtomicU64,
-    /// That state itself, for the gateway.
+    /// The current cluster metadata, for the gateway.
     pub(crate) declared: watch::Sender<Option<Arc<Declared>>>,
     /// Cluster time minus this machine's wall clock, in milliseconds.
     pub(crate) clock_correction_ms: AtomicI64,
@@ -80,7 +80,7 @@ impl ServerContext {
         }
     }
 
-    /// Something of this caller is not taken: it is counted, and noted in the audit.
+    /// Counts a rejected request, and records it in the audit log.
     fn refused(&self, connection: &Connection, what: &str, code: &str, reason: &str) {
         self.refused_requests.fetch_add(1, Relaxed);
         let caller = Caller::new(Some(connection.identity()), connection.remote_addr());
@@ -88,7 +88,7 @@ impl ServerContext {
         self.auditor.refused(Refusal { caller, what, code, reason });
     }
 
-    /// An ask out of its bytes, or why it is not taken.
+    /// Decodes a request. Fails if it is malformed or the node is stopping.
     fn read<T: Decode>(&self, protocol: Protocol, what: &'static str, payload: &[u8]) -> Result<T, Failure> {
         if self.is_stopping.load(Relaxed) {
             return Err(Failure::Stopping { node: self.name.to_string() });
@@ -96,7 +96,7 @@ impl ServerContext {
         T::decode(protocol, what, payload).map_err(|error| Failure::Malformed { reason: error.to_string() })
     }
 
-    /// A change that stands in the audit; one that cannot be written there is not made.
+    /// Records an admin request in the audit log. If that fails, the request must not run.
     pub(crate) async fn audit_request(
         &self,
         caller: &Caller,
@@ -115,7 +115,7 @@ impl ServerContext {
     }
 }
 
-/// How many callers the transport has rejected.
+/// The total number of connections that the transport has rejected.
 pub(crate) fn refused_connections(seen: &Counters) -> u64 {
     seen.refused_no_certificate
         + seen.refused_other_authority
@@ -128,7 +128,7 @@ pub(crate) fn refused_connections(seen: &Counters) -> u64 {
         + seen.refused_other
 }
 
-/// Takes callers until the endpoint is closed.
+/// Accepts connections until the endpoint is closed.
 pub(crate) async fn accept(endpoint: Endpoint, server: Arc<ServerContext>) {
     tokio::select! {
         () = accept_connections(endpoint, Arc::clone(&server)) => {}
@@ -178,26 +178,26 @@ impl<B: DeserializeOwned, E: DeserializeOwned> Decode for Received<B, E> {
     }
 }
 
-/// What a caller wants.
+/// A decoded request, classified by how it is handled.
 enum Wanted {
-    /// Something that a shard answers.
+    /// A client request for a shard.
     Request(Request),
-    /// Several of those.
+    /// A batch of client requests.
     Batch(Request),
-    /// Something that the node answers.
+    /// A request for the node's task.
     Ask(Ask),
     /// A report that needs nothing from the runtime.
     Report(Box<Report>),
-    /// The same, and it is to be written down first.
+    /// An admin request, which is audited before it goes to the node's task.
     Change(Author, AdminRequest),
     /// An entry for the audit log.
     Deletion(MassDeletion),
-    /// Lines of the audit, of which the core knows nothing.
+    /// A read of the audit log, which does not involve the core.
     Audit { after: u64, limit: u32 },
 }
 
-/// A conversation of asks, until the connection ends. `into_wanted` says what an ask wants, or why it is not allowed;
-/// `refusal` makes a failure this plane's answer.
+/// Serves requests until the connection closes. `into_wanted` authorises and classifies a request, and
+/// `refusal` converts a failure to this plane's response type.
 async fn converse<T: Decode, A: Serialize>(
     connection: &Connection,
     server: &ServerContext,
@@ -271,7 +271,7 @@ async fn converse<T: Decode, A: Serialize>(
         if let Some(meter) = meter {
             meter.received(bytes);
         }
-        // A node that stops has no runtime any more, and its refusals still need the link.
+        // A stopping node has no runtime, but still needs the connection to send refusals.
         is_open &= server.dispatcher.request(asks).await.is_ok();
     }
 }

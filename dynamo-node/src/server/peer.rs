@@ -11,11 +11,11 @@ use super::ServerContext;
 use crate::bundle;
 use crate::inbox::NodeEvent;
 
-/// Room for so many is made at once. Under load that is about what one read brings.
+/// The initial capacity of a batch, about what one read yields under load.
 const ENVELOPES_USUAL: usize = 16;
 
 pub(crate) async fn serve(connection: &Connection, server: &ServerContext) {
-    // The transport lets nobody but nodes onto this plane, and every node's certificate names it.
+    // The transport admits only node certificates to this plane, and each contains a node id.
     let Some(caller) = connection.identity().node else { return };
     if caller == server.node {
         return cut_off(connection, server, "duplicate node id: two processes use the same certificate");
@@ -30,7 +30,7 @@ pub(crate) async fn serve(connection: &Connection, server: &ServerContext) {
     }
 }
 
-/// Hands in what a node says on a connection that this one has dialled, until that is over.
+/// Forwards the messages that arrive on an outgoing connection to the runtime, until it closes.
 pub(crate) async fn listen(connection: &Connection, server: &ServerContext, node: NodeId) {
     hear(connection, server, node, Vec::new()).await;
 }
@@ -65,7 +65,7 @@ async fn hear(connection: &Connection, server: &ServerContext, caller: NodeId, m
     }
 }
 
-/// An envelope has to be from that caller to this node.
+/// Checks that the envelope is from `caller` and addressed to this node.
 fn check_ends(envelope: &Envelope, caller: NodeId, me: NodeId) -> Result<(), String> {
     if envelope.from != caller {
         return Err(format!(
@@ -79,7 +79,7 @@ fn check_ends(envelope: &Envelope, caller: NodeId, me: NodeId) -> Result<(), Str
     Ok(())
 }
 
-/// A sender has to describe itself under the name of its certificate: administrators admit by name.
+/// Checks that a node gossips the name in its certificate, because administrators admit nodes by name.
 fn check_name(envelope: &Envelope, name: &Name) -> Result<(), String> {
     match &envelope.body {
         Body::Digest(digest) if digest.sender.name != *name => {

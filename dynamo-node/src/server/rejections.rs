@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 use crate::audit::{Auditor, Caller, Refusal};
 
-/// Most lines in one [`WINDOW`].
+/// The maximum number of log lines per [`WINDOW`].
 const LINES_MAX: u32 = 30;
 
 const WINDOW: Duration = Duration::from_mins(1);
@@ -93,7 +93,7 @@ fn refusal(turned: &TurnedAway) -> Refusal {
             Some(plane) => format!("connect to the {} plane", format!("{plane:?}").to_lowercase()),
             None => "connect".to_owned(),
         },
-        // A cut link leaves half a handshake. Nobody was refused, and certificates are not the place to look.
+        // A broken link leaves an incomplete handshake, which must not be reported as a certificate problem.
         code: if turned.is_timeout() { "handshake-timeout" } else { "not-admitted" }.to_owned(),
         reason: turned.reason.clone(),
     }

@@ -14,30 +14,30 @@ use super::recorder::Second;
 use super::state::{Observed, States};
 use super::totals::Totals;
 
-/// Most bytes of samples of a second.
+/// The size limit of the one-second history.
 pub const SECONDS_BYTES_MAX: usize = 32 * 1024 * 1024;
 
-/// Most bytes of samples of ten seconds.
+/// The size limit of the ten-second history.
 pub const TENS_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// Most bytes of a sample, so that each fits a page; one that would have more tells less.
+/// The size limit of a sample, so that it fits in a page. A larger one loses detail.
 const SAMPLE_BYTES_MAX: usize = 512 * 1024;
 
-/// From so many bytes on a sample of a second is rounded.
+/// Above this size, the histograms of a one-second sample are coarsened.
 const FINE_BYTES_MAX: usize = 128 * 1024;
 
-/// Seconds of a sample of ten.
+/// The length of a rollup, in seconds.
 const TEN: u64 = 10;
 
-/// What is kept of a node's telemetry.
+/// A node's telemetry history and cumulative totals.
 #[derive(Debug)]
 pub struct Archive {
     node: NodeId,
     boot: Boot,
     states: States,
-    /// The sample of the last second, while it is not known how things stand.
+    /// The last second's sample, until its gauges arrive.
     pending: Option<Sample>,
-    /// The samples of the ten that runs, added up.
+    /// The ten-second rollup in progress.
     ten: Option<Sample>,
     seconds: History,
     tens: History,
@@ -45,7 +45,7 @@ pub struct Archive {
 }
 
 impl Archive {
-    /// An archive of a node that starts.
+    /// Creates an empty archive.
     pub fn new(node: NodeId, boot: Boot) -> Self {
         Self {
             node,
@@ -59,13 +59,13 @@ impl Archive {
         }
     }
 
-    /// A second is over. Its sample waits to be told how things stand, but no longer than until the next is over.
+    /// Adds a completed second. Its sample is pending until `complete` or the next `add`.
     pub fn add(&mut self, second: Second) {
         self.finish();
         self.pending = Some(second.into_sample());
     }
 
-    /// Says how things stand at the end of the last second; `None`: nobody knows. Does nothing if that was said already.
+    /// Adds the gauges, if known, to the pending sample and stores it. Does nothing if no sample is pending.
     pub fn complete(&mut self, now: Instant, observed: Option<Observed>) {
         let telemetry_bytes = self.bytes();
         if let (Some(sample), Some(observed)) = (&mut self.pending, observed) {
@@ -74,7 +74,7 @@ impl Archive {
         self.finish();
     }
 
-    /// A page of what is kept.
+    /// Returns a page of the history.
     pub fn page(&self, since: Since) -> Page {
         let history = match since.resolution {
             Resolution::Second => &self.seconds,
@@ -83,17 +83,17 @@ impl Archive {
         history.page(self.node, self.boot, since.start)
     }
 
-    /// What was measured since the node started, in the text format of Prometheus.
+    /// The metrics since startup, in the Prometheus text format.
     pub fn exposition(&self) -> String {
         exposition::text(self.node, self.boot, &self.totals)
     }
 
-    /// What both histories take, in bytes.
+    /// The memory used by both histories.
     pub fn bytes(&self) -> usize {
         self.seconds.bytes() + self.tens.bytes()
     }
 
-    /// The last second's sample is as it will be.
+    /// Moves the pending sample into the totals, the rollup and the history.
     fn finish(&mut self) {
         let Some(mut sample) = self.pending.take() else { return };
         self.totals.add(&sample);
@@ -122,8 +122,8 @@ impl Archive {
     }
 }
 
-/// Packs a sample; rounds its histograms if it would have more than `fine_bytes_max`, and leaves out those of peers if
-/// even that does not make it fit a page.
+/// Encodes a sample. Coarsens its histograms if it exceeds `fine_bytes_max`, and drops the per-peer ones if
+/// it still does not fit in a page.
 fn pack(mut sample: Sample, fine_bytes_max: usize) -> Packed {
     if fine_bytes_max > 0 {
         let fine = Packed::new(&sample);
@@ -162,13 +162,13 @@ mod tests {
             Self { recorder: Recorder::new(at_ms(0)), archive: Archive::new(NodeId(1), Boot(2)) }
         }
 
-        /// A second is over, and it is known how things stand.
+        /// Ends the current second, with the given gauges.
         fn end(&mut self, at: u64, observed: Option<Observed>) {
             self.archive.add(self.recorder.roll(at_ms(at)).unwrap());
             self.archive.complete(at_ms(at).monotonic, observed);
         }
 
-        /// One second ends after the other, with one put in each.
+        /// Simulates consecutive seconds with one put each.
         fn run(&mut self, seconds: std::ops::Range<u64>) {
             for second in seconds {
                 self.recorder.measure(&answered("cart", 100 + second));
@@ -176,7 +176,7 @@ mod tests {
             }
         }
 
-        /// What is kept, in its order.
+        /// The retained samples, oldest first.
         fn kept(&self, resolution: Resolution) -> Vec<Sample> {
             self.archive.page(Since { resolution, start: Start::Oldest }).unpack().unwrap()
         }
@@ -219,7 +219,7 @@ mod tests {
         let mut telemetry = Telemetry::new();
         telemetry.run(0..4);
         telemetry.recorder.measure(&answered("cart", 100));
-        // Asleep from the middle of the fifth second to the middle of the 38th.
+        // The process is paused from the middle of the fifth second to the middle of the 38th.
         telemetry.end(37_500, Some(observed(Vec::new())));
         telemetry.run(37..41);
         let seconds = telemetry.kept(Resolution::Second);

@@ -20,15 +20,15 @@ use super::exposition;
 use super::recorder::Second;
 use super::state::{Observed, resident_bytes};
 
-/// The archive, in its thread; the thread ends when this is dropped.
+/// Feeds the archive thread, which exits when this and all handles are dropped.
 #[derive(Debug)]
 pub(crate) struct Archiver(Sender<ArchiveInput>);
 
-/// What the archive's thread is told.
+/// A message to the archive thread.
 pub(crate) enum ArchiveInput {
-    /// A second is over.
+    /// The measurements of a completed second.
     Over(Box<Second>),
-    /// How things stand.
+    /// The gauges at the end of that second.
     Stands(Instant, Option<Box<Observed>>),
     /// The latest progress of background work, which only metrics show.
     Background(Option<BackgroundStatus>),
@@ -38,9 +38,9 @@ pub(crate) enum ArchiveInput {
     Clients(Arc<crate::clients::Clients>),
     /// The latest bucket usage, for metrics.
     Usage(Arc<UsageReport>),
-    /// Somebody wants a page.
+    /// A request for a page of samples.
     Asked(Since, Responder),
-    /// Somebody wants all sums, as text.
+    /// A request for the Prometheus metrics.
     Exposed(oneshot::Sender<String>),
 }
 
@@ -49,7 +49,7 @@ pub(crate) enum ArchiveInput {
 pub(crate) struct ArchiveHandle(Sender<ArchiveInput>);
 
 impl ArchiveHandle {
-    /// What the archive answers; `None`: it is gone.
+    /// Sends a request and awaits the response. Returns `None` if the thread has exited.
     pub(crate) async fn ask<T>(
         &self,
         question: impl FnOnce(oneshot::Sender<T>) -> ArchiveInput,
@@ -61,19 +61,19 @@ impl ArchiveHandle {
 }
 
 impl Archiver {
-    /// Gives an archive its thread.
+    /// Spawns the archive thread.
     pub(crate) fn start(archive: Archive) -> std::io::Result<Self> {
         let (tell, told) = mpsc::channel();
         std::thread::Builder::new().name("telemetry".into()).spawn(move || keep(archive, &told))?;
         Ok(Self(tell))
     }
 
-    /// A second is over.
+    /// Submits a completed second.
     pub(crate) fn add(&self, second: Second) {
         self.tell(ArchiveInput::Over(Box::new(second)));
     }
 
-    /// How things stand at the end of the last second; `None`: nobody knows.
+    /// Submits the gauges at the end of the last second, or `None` if they are unavailable.
     pub(crate) fn complete(&self, now: Instant, observed: Option<Observed>) {
         self.tell(ArchiveInput::Stands(now, observed.map(Box::new)));
     }
@@ -94,18 +94,17 @@ impl Archiver {
         self.tell(ArchiveInput::Node(report));
     }
 
-    /// Answers an observer.
+    /// Queues a telemetry request, to which the archive thread responds.
     pub(crate) fn answer(&self, since: Since, responder: Responder) {
         self.tell(ArchiveInput::Asked(since, responder));
     }
 
-    /// Somebody who may ask.
     pub(crate) fn handle(&self) -> ArchiveHandle {
         ArchiveHandle(self.0.clone())
     }
 
     fn tell(&self, told: ArchiveInput) {
-        // Without its thread there is no telemetry; whoever asks is told by the responder that is dropped.
+        // If the thread has exited, dropping the responder fails the request.
         _ = self.0.send(told);
     }
 }
@@ -126,7 +125,7 @@ fn keep(mut archive: Archive, told: &Receiver<ArchiveInput>) {
                 conditional.absorb(&second.conditional);
                 archive.add(*second);
             }
-            // Whoever asked may have gone meanwhile.
+            // The requester may have disconnected.
             ArchiveInput::Exposed(answer) => {
                 let more = background.as_ref().map(exposition::background).unwrap_or_default()
                     + &clients.as_deref().map(crate::clients::Clients::metrics).unwrap_or_default()

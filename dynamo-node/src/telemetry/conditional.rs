@@ -9,7 +9,7 @@ use super::{live, totals};
 /// The recent window is the current period and the one before.
 const PERIOD_SECONDS: u64 = 10;
 
-/// What one recorder has counted in the current second.
+/// One recorder's counts for the current second.
 #[derive(Debug, Default)]
 pub(super) struct Counts {
     stats: ConditionalStats,
@@ -38,7 +38,7 @@ impl Counts {
     }
 }
 
-/// Sums the seconds up.
+/// Aggregates per-second statistics into totals and a recent window.
 #[derive(Debug, Default)]
 pub(crate) struct Conditional {
     pub(crate) report: ConditionalReport,

@@ -9,7 +9,7 @@ use shared::wire::look::Liveness;
 
 use super::totals::{Answers, Operations, Peer, STEPS_US, Times, Totals};
 
-/// Everything, as text.
+/// Renders all metrics in `totals`.
 pub(super) fn text(node: NodeId, boot: Boot, totals: &Totals) -> String {
     let mut page = Page::default();
     page.family("dynamo_node_info", "gauge", "Node id and boot number.");
@@ -30,7 +30,7 @@ type Labels<'a> = [(&'a str, &'a dyn Display)];
 
 impl Page {
     pub(crate) fn family(&mut self, name: &str, kind: &str, help: &str) {
-        // Writing to a text does not fail.
+        // Writing to a `String` cannot fail.
         let _ = writeln!(self.0, "# HELP {name} {help}\n# TYPE {name} {kind}");
     }
 
@@ -134,7 +134,7 @@ fn counters(page: &mut Page, totals: &Totals) {
         "Messages to peers dropped before sending.",
         dropped,
     );
-    // The counters are named once, where they are declared.
+    // Metric names come from the struct's field names, so they are defined only once.
     let Ok(serde_json::Value::Object(counters)) = serde_json::to_value(&totals.counters) else { return };
     for (counter, value) in counters {
         page.single(&format!("dynamo_{counter}_total"), "counter", counter_help(&counter), &value);
@@ -223,7 +223,7 @@ fn state(page: &mut Page, totals: &Totals) {
     });
 }
 
-/// What goes on behind the requests: compactions and comparisons.
+/// Renders the compaction and anti-entropy metrics.
 fn behind(page: &mut Page, totals: &Totals) {
     let Some(state) = &totals.state else { return };
     let compaction = &state.store.compaction;

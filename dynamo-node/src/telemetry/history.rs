@@ -5,23 +5,23 @@ use std::collections::VecDeque;
 use shared::id::{Boot, NodeId};
 use shared::wire::telemetry::{Cursor, PAGE_BYTES_MAX, Packed, Page, Resolution, Start};
 
-/// The last samples of one resolution.
+/// The most recent samples of one resolution.
 #[derive(Debug)]
 pub(super) struct History {
     resolution: Resolution,
     bytes_max: usize,
-    /// Ascending by number; numbers may be missing.
+    /// Sorted by sequence number, possibly with gaps.
     kept: VecDeque<Packed>,
     bytes: usize,
 }
 
 impl History {
-    /// Keeps as many samples as the resolution says, and fewer if they had more than so many bytes.
+    /// Retains samples for the resolution's period, or fewer if they exceed `bytes_max`.
     pub(super) fn new(resolution: Resolution, bytes_max: usize) -> Self {
         Self { resolution, bytes_max, kept: VecDeque::new(), bytes: 0 }
     }
 
-    /// Adds the newest.
+    /// Appends a sample, and evicts the oldest as needed.
     pub(super) fn push(&mut self, packed: Packed) {
         let newest = packed.sequence;
         self.bytes += bytes_of(&packed);
@@ -35,12 +35,12 @@ impl History {
         }
     }
 
-    /// What it takes, in bytes.
+    /// The memory used by the samples.
     pub(super) fn bytes(&self) -> usize {
         self.bytes
     }
 
-    /// What is wanted of it, as far as it fits a page.
+    /// The samples from `start` on, up to the page size limit.
     pub(super) fn page(&self, node: NodeId, boot: Boot, start: Start) -> Page {
         let (oldest, newest) = (number(self.kept.front()), number(self.kept.back()));
         let first = self.first(boot, start);
@@ -56,7 +56,7 @@ impl History {
         Page { node, boot, resolution: self.resolution, oldest, newest, reached, has_more, samples }
     }
 
-    /// The place of the first that is wanted.
+    /// The index of the first sample that `start` selects.
     fn first(&self, ours: Boot, start: Start) -> usize {
         match start {
             Start::Newest(count) => {
@@ -66,7 +66,8 @@ impl History {
                 self.kept.partition_point(|packed| packed.sequence <= sequence)
             }
             Start::After(_) | Start::Oldest => 0,
-            // The wall clock may have been set back: the first that fits, and everything after it.
+            // The wall clock may have stepped back, so search linearly and include everything after the first
+            // match.
             Start::Time(ms) => {
                 self.kept.iter().position(|packed| packed.wall_ms >= ms).unwrap_or(self.kept.len())
             }
@@ -78,7 +79,7 @@ fn number(packed: Option<&Packed>) -> u64 {
     packed.map_or(0, |packed| packed.sequence)
 }
 
-/// What a sample takes where it is kept.
+/// The memory used by a retained sample.
 fn bytes_of(packed: &Packed) -> usize {
     size_of::<Packed>() + packed.body.len()
 }

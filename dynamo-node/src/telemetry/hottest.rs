@@ -1,9 +1,9 @@
-//! Hottest: a sketch of the keys that are asked for most, in a fixed 32 KiB and a short list.
+//! Finds the most frequently accessed keys, using a 32 KiB sketch and a short candidate list.
 //!
-//! A count-min sketch with conservative updates estimates how often each key was asked for: never too low, and for a key
-//! that stands out hardly too high. The keys with the highest estimates are kept in a list. All of it forgets an eighth
-//! each second, so that an estimate is an average over some eight seconds, weighted towards the present. A token is a
-//! keyless hash that clients cannot choose, and its bits serve as all four hashes of the sketch.
+//! A count-min sketch with conservative updates estimates each key's frequency. It never underestimates, and
+//! is nearly exact for hot keys. The list holds the keys with the highest estimates. All counts decay by an
+//! eighth per second, which gives an exponential moving average over about eight seconds. A token is an
+//! unkeyed hash that clients cannot choose, so its bits serve as the sketch's four hashes.
 
 use shared::id::BucketId;
 use shared::token::Token;
@@ -12,24 +12,24 @@ use shared::wire::telemetry::HotKey;
 use dynamo_core::measure::Kind;
 use dynamo_core::row::Row;
 
-/// How many keys are shown.
+/// The number of keys reported.
 pub(super) const SHOWN: usize = 20;
 
-/// How many keys are kept: some more than are shown, so that those at the end are not forgotten by every newcomer.
+/// The number of keys tracked. It exceeds `SHOWN`, so that new candidates do not keep evicting reported keys.
 const KEPT: usize = 32;
 
-/// How many bytes of a key are kept.
+/// Keys are truncated to this length.
 const KEY_BYTES_KEPT: usize = 128;
 
-/// Rows of the sketch, and counters in each: no estimate is more than about 2/COLUMNS of all operations too high, but
-/// for one key in a hundred.
+/// The sketch's dimensions. For 99% of keys, the overestimate is at most about 2/COLUMNS of all operations.
 const ROWS: usize = 4;
 const COLUMNS: usize = 2048;
 
-/// An operation, as it is counted: small enough for millions a second, large enough to forget an eighth of.
+/// The fixed-point weight of one operation: small enough for millions per second, and large enough to decay
+/// by an eighth.
 const ONE: u32 = 1 << 8;
 
-/// Each second one part in 2^3 is forgotten; so a steady rate adds up to 2^3 seconds of it.
+/// Counts decay by 1/2^3 per second, so a steady rate converges to 2^3 seconds' worth.
 const FORGOTTEN_BITS: u32 = 3;
 
 #[derive(Debug)]
@@ -43,13 +43,13 @@ struct Kept {
     bytes: u64,
 }
 
-/// The sketch and the list.
+/// The count-min sketch and its candidate list.
 #[derive(Debug)]
 pub(super) struct Hottest {
-    /// By row.
+    /// One array per sketch row.
     counters: Vec<[u32; COLUMNS]>,
     kept: Vec<Kept>,
-    /// No kept key has fewer operations; what has no more is not in the list, and not wanted there.
+    /// A lower bound on the counts in the list. A key must exceed it to enter.
     least: u32,
 }
 
@@ -58,7 +58,7 @@ impl Hottest {
         Self { counters: vec![[0; COLUMNS]; ROWS], kept: Vec::with_capacity(KEPT), least: 0 }
     }
 
-    /// An operation on a key.
+    /// Counts an operation on a key.
     pub(super) fn count(&mut self, kind: Kind, row: &Row, bytes: u64) {
         let token = row.token();
         let operations = self.raise(token);
@@ -72,7 +72,7 @@ impl Hottest {
         }
     }
 
-    /// Counts one in the sketch; the new estimate.
+    /// Increments the token's counters, and returns the new estimate.
     fn raise(&mut self, token: Token) -> u32 {
         let columns = columns(token);
         let counters = || self.counters.iter().zip(columns).filter_map(|(row, column)| row.get(column));
@@ -85,7 +85,7 @@ impl Hottest {
         estimate
     }
 
-    /// The place of a key in the list, if it has one or deserves it.
+    /// Finds or inserts the key's list entry. Returns `None` if the key is too cold to displace another.
     fn place(&mut self, token: Token, operations: u32, row: &Row) -> Option<&mut Kept> {
         if let Some(place) = self.kept.iter().position(|kept| kept.token == token) {
             return self.kept.get_mut(place);
@@ -102,7 +102,7 @@ impl Hottest {
         Some(colder)
     }
 
-    /// A second is over: its part is forgotten.
+    /// Applies one second of decay.
     pub(super) fn forget(&mut self) {
         let less = |count: &mut u32| *count -= *count >> FORGOTTEN_BITS;
         self.counters.iter_mut().flatten().for_each(less);
@@ -111,13 +111,13 @@ impl Hottest {
             less(&mut kept.puts);
             kept.bytes -= kept.bytes >> FORGOTTEN_BITS;
         }
-        // Less than an operation in eight seconds is not hot.
+        // Drop keys with less than one operation in eight seconds.
         self.kept.retain(|kept| kept.operations >= ONE);
         let is_full = self.kept.len() == KEPT;
         self.least = self.kept.iter().map(|kept| kept.operations).min().filter(|_| is_full).unwrap_or(0);
     }
 
-    /// The hottest keys, the hottest first.
+    /// The hottest keys, in descending order.
     pub(super) fn shown(&self) -> Vec<HotKey> {
         let mut kept: Vec<&Kept> = self.kept.iter().collect();
         kept.sort_by(|one, other| other.operations.cmp(&one.operations).then(one.token.cmp(&other.token)));
@@ -128,7 +128,7 @@ impl Hottest {
 impl Kept {
     fn new(row: &Row) -> Self {
         let key = row.key().as_bytes();
-        // A copy: the key is a part of whatever frame it came in, which must not be kept for it.
+        // Copy the key, which would otherwise keep its whole network frame alive.
         let first: Box<[u8]> = key.get(..KEY_BYTES_KEPT).unwrap_or(key).into();
         let key_bytes = u32::try_from(key.len()).unwrap_or(u32::MAX);
         let (token, bucket) = (row.token(), row.bucket());
@@ -136,7 +136,7 @@ impl Kept {
     }
 
     fn to_sample(&self) -> HotKey {
-        // Counts are of eight seconds, and of a thousand once there are 125 times as many.
+        // Counts cover eight seconds, so multiply by 125 for a rate per thousand.
         let per_kilosecond = |count: u32| u64::from(count) * (1_000 >> FORGOTTEN_BITS) / u64::from(ONE);
         HotKey {
             bucket: self.bucket,
@@ -144,15 +144,15 @@ impl Kept {
             key: self.key.to_vec().into(),
             key_bytes: self.key_bytes,
             per_kilosecond: per_kilosecond(self.operations),
-            // Counted from when the key came into the list.
+            // Puts are counted only since the key entered the list.
             puts_per_kilosecond: per_kilosecond(self.puts.min(self.operations)),
             bytes_per_second: (self.bytes >> FORGOTTEN_BITS) / u64::from(ONE),
         }
     }
 }
 
-/// Where a token is counted in each row: its low 64 bits, 16 for each. The high ones say where on the ring it lies, and
-/// are alike for all keys of a partition.
+/// A token's column in each row, from 16-bit slices of its low 64 bits. The high bits are the ring position,
+/// which all keys of a partition share.
 fn columns(token: Token) -> [usize; ROWS] {
     let sixteen = |row: u32| usize::try_from(token.0 >> (16 * row) & 0xffff).unwrap_or(0) % COLUMNS;
     [sixteen(0), sixteen(1), sixteen(2), sixteen(3)]
@@ -168,7 +168,7 @@ mod tests {
         Row::new(BucketId(9), Key::new(format!("key-{number}")).unwrap())
     }
 
-    /// Zipf's law over so many keys: each is drawn in proportion to the inverse of its number.
+    /// A Zipf distribution: a key's probability is inversely proportional to its rank.
     struct Zipf {
         sums: Vec<u64>,
         random: u64,
@@ -185,7 +185,7 @@ mod tests {
         }
 
         fn draw(&mut self) -> u64 {
-            // A linear congruential generator (Knuth's MMIX constants): the same numbers at every run.
+            // A deterministic linear congruential generator, with Knuth's MMIX constants.
             self.random =
                 self.random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
             let drawn = (self.random >> 20) % self.sums.last().unwrap();
@@ -206,12 +206,12 @@ mod tests {
         for (number, found) in (1..=5).zip(&shown) {
             assert_eq!(found.key, format!("key-{number}"));
         }
-        // Those at the end are close together: of the true twenty nearly all are there, and nobody from far away.
+        // The lower ranks are close together, so expect most of the true top twenty and no cold key.
         let is_hot = |found: &&HotKey| (1..=20).any(|number| found.token == row(number).token());
         assert!(shown.iter().filter(is_hot).count() >= 17, "{shown:?}");
         let is_warm = |found: &HotKey| (1..=60).any(|number| found.token == row(number).token());
         assert!(shown.iter().all(is_warm), "{shown:?}");
-        // Of 10,000 operations a second the first key gets about 827.
+        // The first key gets about 827 of the 10,000 operations per second.
         assert!((780_000..900_000).contains(&shown[0].per_kilosecond), "{:?}", shown[0]);
         assert!((78_000..90_000).contains(&shown[0].bytes_per_second), "{:?}", shown[0]);
         assert_eq!((shown[0].bucket, shown[0].key_bytes, shown[0].puts_per_kilosecond), (BucketId(9), 5, 0));
@@ -232,7 +232,7 @@ mod tests {
         }
         let shown = hottest.shown();
         assert_eq!(shown[0].token, row(5_000).token());
-        // Its very first operations fell together with others'.
+        // The key's first operations came before it entered the list.
         let (puts, operations) = (shown[0].puts_per_kilosecond, shown[0].per_kilosecond);
         assert!((operations * 99 / 100..=operations).contains(&puts), "{puts} of {operations}");
         assert_eq!(shown.len(), 1, "ten operations half a minute ago: {shown:?}");

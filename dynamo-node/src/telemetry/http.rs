@@ -32,7 +32,7 @@ use crate::telemetry::{ArchiveHandle, ArchiveInput};
 const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
 const CONNECTION_TIMEOUT: Duration = Duration::from_mins(1);
 
-/// After an error of the socket itself.
+/// The backoff after a failed accept.
 const PAUSE: Duration = Duration::from_millis(100);
 
 const METRICS: &str = "text/plain; version=0.0.4; charset=utf-8";
@@ -65,7 +65,7 @@ impl MetricsServer {
         Ok(Self { address, accepting: tokio::spawn(accept(listener, archive, lifecycle)) })
     }
 
-    /// Where it listens.
+    /// The bound address.
     pub(crate) fn address(&self) -> SocketAddr {
         self.address
     }
@@ -79,7 +79,7 @@ impl MetricsServer {
 }
 
 async fn accept(listener: TcpListener, archive: ArchiveHandle, lifecycle: Arc<Lifecycle>) {
-    // The oldest first.
+    // Oldest first.
     let mut connections: VecDeque<AbortHandle> = VecDeque::new();
     loop {
         match listener.accept().await {

@@ -9,17 +9,17 @@ use shared::wire::telemetry::{
     AnswerSample, Histogram, OperationSample, PeerSample, RANGES, RangeSample, Sample, range_of,
 };
 
-/// Longest time that is told apart, in microseconds. Requests end earlier; what takes longer is counted here.
+/// The histograms' upper bound. Requests time out earlier, and longer latencies are clamped to it.
 const LONGEST_US: u64 = 60_000_000;
 
-/// Significant decimal digits of a time.
+/// The histograms' precision, in significant decimal digits.
 const DIGITS: u8 = 2;
 
-/// How many peers are told apart in a second. A node coordinates for its own partitions, whose other owners are far
-/// fewer unless the cluster has hundreds of nodes; a bound is needed since each takes up to 20 KiB.
+/// The number of peers tracked individually per second, each taking up to 20 KiB. A node shares partitions
+/// with far fewer, unless the cluster has hundreds of nodes.
 pub(super) const PEERS_MAX: usize = 64;
 
-/// Times, counted. What never has any takes no room.
+/// A latency histogram, allocated on first use.
 #[derive(Debug, Default)]
 pub(super) struct Times(Option<Hdr<u32>>);
 
@@ -60,7 +60,7 @@ struct Operation {
     bytes: u64,
     latencies: Times,
     in_vain: Times,
-    /// By rank, the first first; no more than replicas can be.
+    /// The latency of the first, second and later replica responses, up to the maximum replication factor.
     ranks: Vec<Times>,
 }
 
@@ -145,12 +145,12 @@ struct Range {
     written_bytes: u64,
 }
 
-/// What is counted in the second that runs.
+/// The measurements of the current second.
 #[derive(Debug)]
 pub(super) struct Live {
     gets: Operation,
     puts: Operation,
-    /// Found by going through them: there are as many as partitions of one node have owners.
+    /// Searched linearly, since it holds only the nodes that share partitions with this one.
     peers: Vec<Peer>,
     peers_left_out: u64,
     ranges: Box<[Range; RANGES]>,
@@ -167,7 +167,7 @@ impl Live {
         }
     }
 
-    /// A replica's answer counted.
+    /// Records a replica response that counted towards a quorum.
     pub(super) fn counted(&mut self, kind: Kind, node: NodeId, rank: u8, decided: bool, after_us: u64) {
         let operation = match kind {
             Kind::Get => &mut self.gets,
@@ -186,7 +186,7 @@ impl Live {
         answers.decided += u64::from(decided);
     }
 
-    /// A client was answered.
+    /// Records a response to a client.
     pub(super) fn answered(&mut self, kind: Kind, ending: Ending, token: Token, bytes: u64, after_us: u64) {
         let operation = match kind {
             Kind::Get => &mut self.gets,
@@ -202,7 +202,7 @@ impl Live {
         *moved_bytes += bytes;
     }
 
-    /// Adds what was counted elsewhere.
+    /// Merges the measurements of another shard.
     pub(super) fn add(&mut self, other: Self) {
         self.gets.add(other.gets);
         self.puts.add(other.puts);
@@ -233,7 +233,7 @@ impl Live {
         self.peers.get_mut(known?)
     }
 
-    /// Fills in what was counted.
+    /// Writes the measurements into `sample`.
     pub(super) fn fill(self, sample: &mut Sample) {
         sample.gets = self.gets.into_sample();
         sample.puts = self.puts.into_sample();

@@ -15,10 +15,10 @@ use tracing_subscriber::{EnvFilter, Registry, reload};
 use crate::config::{Log, LogFormat};
 use crate::stderr::{self, StandardError};
 
-/// The environment's word on what is logged; goes before the configuration's.
+/// The environment variable for the log level. It overrides the configuration.
 pub const VARIABLE: &str = "DYNAMO_LOG";
 
-/// From little to much; and nothing.
+/// The valid level names.
 const LEVELS: [&str; 6] = ["error", "warn", "info", "debug", "trace", "off"];
 
 /// The level at startup, and the handle that changes it.
@@ -28,13 +28,12 @@ static STARTED: OnceLock<(String, reload::Handle<EnvFilter, Registry>)> = OnceLo
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("invalid log level `{text}`: {reason}")]
 pub struct InvalidLevel {
-    /// What was read.
     pub text: String,
-    /// What is wrong with it.
     pub reason: String,
 }
 
-/// Begins to log. `wanted` goes before [`VARIABLE`], and that before `configured`. Does nothing if logging has begun.
+/// Initialises logging, unless that is already done. The level comes from `wanted`, or else [`VARIABLE`], or
+/// else `configured`.
 pub fn start(wanted: Option<&str>, configured: &Log) -> Result<(), InvalidLevel> {
     let from_environment = std::env::var(VARIABLE).ok().filter(|text| !text.is_empty());
     let text = wanted.or(from_environment.as_deref()).unwrap_or(&configured.level);
@@ -48,7 +47,7 @@ pub fn start(wanted: Option<&str>, configured: &Log) -> Result<(), InvalidLevel>
             filtered.with(lines.json().flatten_event(true)).try_init().map(|()| stderr::JSON.call_once(|| ()))
         }
     };
-    // Otherwise somebody else logs already: a test, or a program that runs nodes inside itself.
+    // Otherwise a test or an embedding program has already installed a subscriber.
     if begun.is_ok() {
         _ = STARTED.set((text.to_owned(), handle));
         panic::set_hook(Box::new(|panic| stderr::write(&panic_message(panic))));
@@ -81,10 +80,10 @@ fn panic_message(panic: &PanicHookInfo<'_>) -> String {
     stderr::stamped("ERROR", &text)
 }
 
-/// The filter that a text means: a level, or directives.
+/// Parses a level or a list of directives.
 pub(crate) fn filter(text: &str) -> Result<EnvFilter, InvalidLevel> {
     let wrong = |reason: String| InvalidLevel { text: text.to_owned(), reason };
-    // A lone word that is no level would be taken for the name of a part of the program, and silence all the rest.
+    // `EnvFilter` would treat an unknown bare word as a target name, and silence everything else.
     let is_lone_word = |directive: &&str| !directive.contains(['=', '[']);
     for word in text.split(',').map(str::trim).filter(is_lone_word) {
         if !LEVELS.iter().any(|level| level.eq_ignore_ascii_case(word)) {

@@ -1,19 +1,19 @@
-//! Recorder: told what is measured, it hands over what was counted when a second is over.
+//! Collects measurements, and hands them over at the end of each second.
 //!
-//! It is the runtime's own part of telemetry, and does nothing that could keep the runtime from its work. What is made of
-//! a second is the [`super::archive`]'s affair, in a thread of its own (`archiver`).
+//! This is the only part of telemetry that runs in the runtime's tasks, so it never blocks. The
+//! [`super::archive`] builds the samples on its own thread (`archiver`).
 //!
-//! A second that no input and no tick fell into is handed over by nobody: its number is missing.
+//! A second without any input or tick produces no sample, and leaves a gap in the sequence numbers.
 //!
-//! What it costs, on one of two busy cores at 2.5 GHz (`telemetry_cost`: three replicas of five nodes, 5,000 operations a
-//! second on 100,000 keys, times that spread over a factor of ten and more):
+//! The costs below are from `telemetry_cost` on one of two busy 2.5 GHz cores: five nodes, three replicas,
+//! 5,000 operations per second on 100,000 keys, and latencies that vary more than tenfold.
 //!
-//! | what | cost |
+//! | step | cost |
 //! |---|---|
-//! | a [`Measure`] | 58 ns |
-//! | an operation: three answers and the reply | 230 ns |
-//! | a second's end, for the runtime | 11 us |
-//! | a second's end, in the thread of the archive | 550 us |
+//! | one [`Measure`] | 58 ns |
+//! | one operation: three replica responses and the reply | 230 ns |
+//! | ending a second, in the runtime | 11 us |
+//! | ending a second, in the archive thread | 550 us |
 
 use std::cmp::Reverse;
 
@@ -28,31 +28,30 @@ use super::live::Live;
 
 const SECOND_US: u64 = 1_000_000;
 
-/// Counts what is measured, second by second.
+/// Aggregates measurements per second.
 #[derive(Debug)]
 pub struct Recorder {
     live: Live,
     hottest: Hottest,
     conditional: Counts,
-    /// The second that runs, from zero.
+    /// The index of the current second, starting at 0.
     second: u64,
-    /// When it began, by the wall clock.
+    /// The wall-clock start of the current second.
     began_ms: u64,
-    /// How many seconds are missing just before it.
+    /// The number of seconds skipped just before the current one.
     gap_seconds: u64,
 }
 
-/// What was counted in a second that is over.
+/// The measurements of a completed second.
 #[derive(Debug)]
 pub struct Second {
     live: Live,
-    /// All but what was counted.
+    /// The sample's timing and hot keys. The measurements are still in `live`.
     sample: Sample,
     pub(crate) conditional: ConditionalStats,
 }
 
 impl Recorder {
-    /// A recorder that begins now.
     pub fn new(now: Now) -> Self {
         Self {
             live: Live::new(),
@@ -64,7 +63,7 @@ impl Recorder {
         }
     }
 
-    /// Counts.
+    /// Records a measurement in the current second.
     pub fn measure(&mut self, measure: &Measure) {
         match *measure {
             Measure::Conditional { decision, was_queued, retries, after_us } => {
@@ -80,8 +79,8 @@ impl Recorder {
         }
     }
 
-    /// Is told the time; has to be told before what is measured from then on. Hands over the second that is over, if one
-    /// is.
+    /// Advances to `now`, and returns the previous second if it has ended. Call it before recording
+    /// measurements made at `now`.
     pub fn roll(&mut self, now: Now) -> Option<Second> {
         let second = second_of(now.monotonic);
         if second <= self.second {
@@ -97,21 +96,21 @@ impl Recorder {
             ..Sample::default()
         };
         let live = std::mem::replace(&mut self.live, Live::new());
-        // After a long sleep nothing of before is hot any more; it need not be forgotten thousands of times.
+        // Cap the decay steps: after a long pause, no key is still hot anyway.
         (self.second..second).take(100).for_each(|_| self.hottest.forget());
         self.gap_seconds = second - self.second - 1;
         (self.second, self.began_ms) = (second, began_ms(now));
         Some(Second { live, sample, conditional: std::mem::take(&mut self.conditional).into_stats() })
     }
 
-    /// When the second that runs is over.
+    /// When the current second ends.
     pub fn rolls_at(&self) -> Instant {
         Instant((self.second + 1) * SECOND_US)
     }
 }
 
 impl Second {
-    /// Adds what another recorder has counted of other keys.
+    /// Merges the same second from another recorder, which must cover different keys.
     pub(crate) fn add(&mut self, other: Self) {
         self.live.add(other.live);
         self.conditional.absorb(&other.conditional);
@@ -121,7 +120,7 @@ impl Second {
         hottest.truncate(SHOWN);
     }
 
-    /// As a sample that does not say how things stand.
+    /// Converts to a sample without gauges.
     pub(super) fn into_sample(mut self) -> Sample {
         self.live.fill(&mut self.sample);
         self.sample
@@ -132,7 +131,7 @@ fn second_of(instant: Instant) -> u64 {
     instant.0 / SECOND_US
 }
 
-/// When the second began that it is now, by the wall clock.
+/// The wall-clock start of the second that contains `now`.
 fn began_ms(now: Now) -> u64 {
     now.wall.0.saturating_sub(now.monotonic.0 % SECOND_US / 1_000)
 }
@@ -147,7 +146,7 @@ pub(super) mod tests {
 
     use super::*;
 
-    /// The wall clock when the monotonic one shows zero.
+    /// The wall-clock time at monotonic time zero.
     pub(in crate::telemetry) const WALL_MS: u64 = 1_700_000_000_000;
 
     pub(in crate::telemetry) fn at_ms(ms: u64) -> Now {
@@ -202,7 +201,7 @@ pub(super) mod tests {
     fn a_sleep_is_a_gap() {
         let mut recorder = Recorder::new(at_ms(4_100));
         recorder.measure(&answered("cart", 100));
-        // Asleep from the middle of the fifth second to the middle of the 38th.
+        // The process is paused from the middle of the fifth second to the middle of the 38th.
         let before = recorder.roll(at_ms(37_500)).unwrap().into_sample();
         assert_eq!((before.sequence, before.gap_seconds, before.late_us), (5, 0, 32_500_000));
         assert_eq!((before.puts.done, before.wall_ms), (1, WALL_MS + 4_000));

@@ -9,45 +9,45 @@ use shared::wire::look::{Counters, Liveness, NodeStatus, PeerStatus};
 use shared::wire::operation::{Transfer, TransferStage};
 use shared::wire::telemetry::{OtherSample, Sample, StateSample, StoredRange};
 
-/// How many transfers a sample lists.
+/// The maximum number of transfers in a sample.
 const TRANSFERS_MAX: usize = 32;
 
-/// How many comparisons a sample lists: more only where many partitions move at once.
+/// The maximum number of anti-entropy exchanges in a sample. There are more only while many partitions move.
 const COMPARISONS_MAX: usize = 32;
 
-/// How many characters of a reason a sample repeats; whoever wants all of it asks for the status.
+/// Samples truncate error messages to this length. The node status has the full text.
 const REASON_CHARS_MAX: usize = 200;
 
-/// What the runtime knows of the node when a second is over.
+/// A snapshot of the node's state at the end of a second.
 #[derive(Debug, Clone)]
 pub struct Observed {
-    /// The node's status; its counters are those since the start.
+    /// Its counters are cumulative since startup.
     pub status: NodeStatus,
     /// The version in which the replica lists last changed.
     pub ring_version: u64,
-    /// The transfers that it takes part in.
+    /// The node's incoming and outgoing transfers.
     pub transfers: Vec<Transfer>,
-    /// Requests that callers wait for.
+    /// Requests in flight.
     pub calls_under_way: usize,
-    /// Messages that were not sent since the start.
+    /// Peer messages dropped since startup.
     pub envelopes_dropped: u64,
-    /// Memory that the process takes, in bytes; where it is kept, that is found out.
+    /// The process's resident memory. The archive thread fills it in.
     pub resident_bytes: Option<u64>,
-    /// What is stored by range of the ring, where that is known.
+    /// The stored size of each token range, where known.
     pub stored: Vec<StoredRange>,
 }
 
-/// What has to be remembered from one second to the next.
+/// The previous readings, from which deltas and ages are computed.
 #[derive(Debug, Default)]
 pub(super) struct States {
     counters: Counters,
     envelopes_dropped: u64,
-    /// Since when hints have been kept for whom.
+    /// When each peer's hint backlog became non-empty.
     hints_since: BTreeMap<NodeId, Instant>,
 }
 
 impl States {
-    /// Fills in what was observed at the end of a sample's second.
+    /// Writes the gauges and counter deltas into `sample`.
     pub(super) fn observe(
         &mut self,
         now: Instant,
@@ -82,7 +82,7 @@ impl States {
         });
     }
 
-    /// The others of whom there is something to say.
+    /// The peers that are not up, have pending hints, or are on a different metadata version.
     fn note(&mut self, now: Instant, state_version: u64, peers: &[PeerStatus]) -> Vec<OtherSample> {
         let has_hints = |node: &NodeId| peers.iter().any(|peer| peer.node == *node && peer.hints > 0);
         self.hints_since.retain(|node, _| has_hints(node));
@@ -107,7 +107,7 @@ impl States {
     }
 }
 
-/// As many transfers as a sample lists, those that wait for their turn last.
+/// Truncates the transfers to fit a sample, dropping queued ones first.
 fn brief(mut transfers: Vec<Transfer>) -> Vec<Transfer> {
     transfers.sort_by_key(|transfer| transfer.stage == TransferStage::Queued);
     transfers.truncate(TRANSFERS_MAX);
@@ -139,7 +139,7 @@ pub(super) mod tests {
 
     use super::*;
 
-    /// A node of version 5 with these others.
+    /// A snapshot of a node at metadata version 5, with the given peers.
     pub(in crate::telemetry) fn observed(peers: Vec<PeerStatus>) -> Observed {
         let whoami = Whoami {
             cluster: ClusterId(1),

@@ -6,23 +6,23 @@ use shared::id::NodeId;
 use shared::wire::look::Counters;
 use shared::wire::telemetry::{AnswerSample, Histogram, OperationSample, Sample, StateSample, StoredRange};
 
-/// The upper bounds of the steps, in microseconds; beyond the last is one more.
+/// The upper bounds of the histogram buckets. An overflow bucket follows the last.
 pub(super) const STEPS_US: [u32; 14] = [
     500, 1_000, 2_500, 5_000, 10_000, 25_000, 50_000, 100_000, 250_000, 500_000, 1_000_000, 2_500_000,
     5_000_000, 10_000_000,
 ];
 
-/// Everything since the start.
+/// Cumulative metrics since startup.
 #[derive(Debug, Default)]
 pub(super) struct Totals {
     pub(super) gets: Operations,
     pub(super) puts: Operations,
     pub(super) peers: BTreeMap<NodeId, Peer>,
-    /// Gets and puts by the range of the ring.
+    /// Get and put counts per token range.
     pub(super) ranges: BTreeMap<u8, (u64, u64)>,
     pub(super) counters: Counters,
     pub(super) envelopes_dropped: u64,
-    /// How things stood last.
+    /// The latest gauges.
     pub(super) state: Option<StateSample>,
     pub(super) stored: Vec<StoredRange>,
 }
@@ -35,34 +35,34 @@ pub(super) struct Operations {
     pub(super) unknown: u64,
     pub(super) bytes: u64,
     pub(super) times: Times,
-    /// By acknowledgement rank, the first first.
+    /// The latency of the first, second and later replica responses.
     pub(super) ranks: Vec<Times>,
 }
 
-/// What one replica answered.
+/// The response statistics of one replica.
 #[derive(Debug, Default)]
 pub(super) struct Peer {
     pub(super) gets: Answers,
     pub(super) puts: Answers,
 }
 
-/// Its answers to one kind of operation.
+/// A replica's responses to one kind of operation.
 #[derive(Debug, Default)]
 pub(super) struct Answers {
     pub(super) times: Times,
     pub(super) decided: u64,
 }
 
-/// How often something took how long.
+/// A latency histogram with fixed buckets.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub(super) struct Times {
-    /// By step, each for itself; the last is beyond all steps.
+    /// Non-cumulative counts per bucket, ending with the overflow bucket.
     pub(super) counts: [u64; STEPS_US.len() + 1],
     pub(super) sum_us: u64,
 }
 
 impl Totals {
-    /// Adds the sample of a second.
+    /// Adds a one-second sample.
     pub(super) fn add(&mut self, sample: &Sample) {
         self.gets.add(&sample.gets);
         self.puts.add(&sample.puts);

@@ -30,7 +30,7 @@ impl Sources {
     pub(super) async fn gather(&self, state: &ClusterState) -> UsageReport {
         let mut qualities: BTreeMap<_, _> =
             self.health.borrow().down.iter().map(|&node| (node, Quality::Unavailable)).collect();
-        // Qualities only get worse, so this ends.
+        // Qualities only get worse, so the loop terminates.
         loop {
             let shares = self.assign(state, &qualities);
             let asked: Vec<_> =

@@ -9,7 +9,7 @@ use shared::wire::vitals::Machine;
 
 use crate::config::Config;
 
-/// This process and its files.
+/// Describes this process and its files.
 pub(crate) fn describe(config: &Config, identity: &Identity) -> Machine {
     let program = env::current_exe().map_or_else(|_| "dynamo-node".to_owned(), |path| absolute(&path));
     let mut start =

@@ -21,32 +21,33 @@ use self::siblings::SiblingScan;
 const HOUR_MS: u64 = 3_600_000;
 const EPISODES_MAX: usize = 32;
 
-/// The runtime wakes at least once a second. A longer gap is a standstill.
+/// The runtime wakes at least once a second, so a longer gap means that the process was paused.
 const STANDSTILL_MS: u64 = 1_500;
 
-/// A disk is slow when its syncs take this long on average, two seconds in a row. A spinning one takes a tenth of it.
+/// A disk is slow if its mean sync time reaches this for two consecutive seconds. A spinning disk takes a
+/// tenth of it.
 const SLOW_SYNC_US: u64 = 100_000;
 
-/// The time of a sync says nothing of the present after this long.
+/// A sync time measurement expires after this long.
 const SYNC_KNOWN_MS: u64 = 5_000;
 
-/// The disk is read this often, and so many of the readings are told.
+/// The disk usage sampling interval, and the approximate number of readings reported.
 const DISK_EVERY_MS: u64 = 10_000;
 const DISK_READINGS: usize = 8;
 
-/// What a node remembers for its vitals.
+/// The history from which a node's vitals are built.
 #[derive(Debug)]
 pub(crate) struct Monitor {
     pub(crate) machine: Machine,
     pub(crate) sibling_scan: SiblingScan,
-    /// How the store was found, and which start it took this one for.
+    /// The store's recovery outcome and boot number at open.
     opened: (Recovery, Boot),
     others: BTreeMap<NodeId, Other>,
     episodes: VecDeque<Episode>,
     disk: VecDeque<DiskReading>,
     syncs: Syncs,
     awake_ms: u64,
-    /// When the last standstill ended.
+    /// When the last process pause ended.
     resumed_ms: u64,
     adopted_ms: u64,
 }
@@ -55,7 +56,7 @@ pub(crate) struct Monitor {
 struct Other {
     boot: Boot,
     heard_ms: u64,
-    /// The silence before its count of starts changed, until it has described itself again.
+    /// The silent interval before the peer's boot number changed. Cleared by its next machine description.
     gap_ms: Option<(u64, u64)>,
     machine: Option<Machine>,
     outages: Outages,
@@ -95,7 +96,7 @@ impl Monitor {
         }
     }
 
-    /// The runtime is running.
+    /// Records a turn of the runtime, and detects a pause since the previous one.
     pub(crate) fn awake(&mut self, now: Now) {
         let from_ms = std::mem::replace(&mut self.awake_ms, ms(now));
         if from_ms > 0 && ms(now).saturating_sub(from_ms) >= STANDSTILL_MS {
@@ -104,28 +105,30 @@ impl Monitor {
         }
     }
 
-    /// A version of the cluster metadata is in force, with these members.
+    /// Records a new metadata version, and drops non-members that have been silent for an hour.
     pub(crate) fn adopted(&mut self, now: Now, is_member: impl Fn(NodeId) -> bool) {
         self.adopted_ms = ms(now);
         self.others.retain(|&node, other| is_member(node) || other.heard_ms + HOUR_MS > ms(now));
     }
 
-    /// Another node has spoken.
+    /// Records a message from a peer.
     pub(crate) fn heard(&mut self, now: Now, node: NodeId, boot: Boot) {
         let other = self.others.entry(node).or_default();
         let from_ms = other.heard_ms;
-        // Workers tell later, and one after the other.
+        // Workers report late and out of order.
         other.heard_ms = from_ms.max(ms(now));
         if std::mem::replace(&mut other.boot, boot) != boot && other.machine.is_some() {
             other.gap_ms.get_or_insert((from_ms, ms(now)));
         }
     }
 
-    /// Another node has described its machine. Returns what is worth a line of the audit, to follow its name.
+    /// Records a peer's machine description. Returns an audit message, to follow the peer's name, if it
+    /// started or finished a rebuild.
     pub(crate) fn described(&mut self, node: NodeId, machine: Machine) -> Option<String> {
         let (loss, pid, other) = (machine.loss, machine.pid, self.others.get_mut(&node)?);
         let before = other.machine.replace(machine);
-        // A restored node also raises its count of starts while it runs. In a container every start has the same process id.
+        // A restored node raises its boot number without restarting, and in a container every start has the
+        // same pid.
         if let Some(((from_ms, until_ms), before)) = other.gap_ms.take().zip(before.as_ref())
             && (before.pid != pid || until_ms - from_ms >= STANDSTILL_MS)
         {
@@ -141,7 +144,8 @@ impl Monitor {
         }
     }
 
-    /// Whether the store lacks data now. `boot` is the start that the node takes this one for by now.
+    /// Records whether the store is missing data. `boot` is the current boot number, which may have risen
+    /// since the store opened.
     pub(crate) fn lacks_data(&mut self, now: Now, lacks: bool, boot: Boot) {
         let (recovery, opened_as) = self.opened;
         let loss = lacks.then_some(match recovery {
@@ -164,12 +168,13 @@ impl Monitor {
         }
     }
 
-    /// Takes the readings of a second. `count` syncs have taken `total_us` since the start.
+    /// Records one second's readings. `count` and `total_us` are the number and duration of syncs since
+    /// startup.
     pub(crate) fn observe(&mut self, now: Now, status: &NodeStatus, (count, total_us): (u64, u64)) {
         let (at_ms, store) = (ms(now), &status.store);
         self.observe_peers(at_ms, status);
         if self.machine.loss.is_none() && status.partitions_compared == status.partitions_owned {
-            // The start explains no later loss.
+            // The node has caught up, so a later loss is unrelated to how the store was opened.
             self.opened = (Recovery::Intact, status.whoami.boot);
         }
         if let Some(mean_us) = (total_us - self.syncs.total_us).checked_div(count - self.syncs.count) {
@@ -219,7 +224,7 @@ impl Monitor {
         }
     }
 
-    /// The vitals that go with a status.
+    /// Builds the vitals to attach to `status`.
     pub(crate) fn vitals(&self, now: Now, status: &NodeStatus) -> Vitals {
         let wall = wall_clock(now);
         let absent = status.peers.iter().filter(|peer| peer.liveness != Liveness::Up);

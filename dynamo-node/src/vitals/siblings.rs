@@ -13,15 +13,15 @@ const KEYS_MAX: usize = 64;
 /// The length of a page while background work is throttled: requests wait while it is read.
 const SHORT_PAGE: u32 = 128;
 
-/// A throttled walk pauses so many times as long as a page took. Even a short one is slow where many conflicts were resolved, until
-/// the index is merged.
+/// A throttled scan pauses for this multiple of a page's read time. After many conflicts are resolved, even a
+/// short page is slow until the index is compacted.
 const REST_TIMES: u64 = 500;
 const REST_MS_MAX: u64 = 30_000;
 
-/// The walk through the index.
+/// An incremental scan of the conflict index.
 #[derive(Debug, Default)]
 pub(crate) struct SiblingScan {
-    /// The result of the last whole walk.
+    /// The result of the last complete scan.
     pub(super) crowded: Vec<Conflict>,
     found: Vec<Conflict>,
     after: Option<(BucketId, Key)>,
@@ -30,7 +30,7 @@ pub(crate) struct SiblingScan {
 }
 
 impl SiblingScan {
-    /// The next page to read, if there is any reason to.
+    /// The request for the next page, if one is due.
     pub(crate) fn next(
         &mut self,
         conflicts: u64,
@@ -49,7 +49,7 @@ impl SiblingScan {
         Some(ConflictsAsked { after: self.after.clone(), limit, ..ConflictsAsked::all() })
     }
 
-    /// Takes in the page, or that it could not be read.
+    /// Processes a page, or `None` if the read failed.
     pub(crate) fn read(&mut self, page: Option<(ConflictsPage, &ClusterState)>, now: Instant) {
         let took_ms = self.reading_since.take().map_or(0, |since| now.since_ms(since));
         self.rests_until = now.plus_ms(took_ms.saturating_mul(REST_TIMES).min(REST_MS_MAX));

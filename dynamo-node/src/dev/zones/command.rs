@@ -63,7 +63,7 @@ fn megabytes(bytes: u64) -> String {
 }
 
 impl State {
-    /// The latency, and where clients are.
+    /// Describes the latency and the clients' zone.
     pub(in crate::dev) fn summary(&self) -> String {
         let clients = self.zones.iter().find(|zone| zone.clients).map_or("", |zone| &zone.name);
         format!(

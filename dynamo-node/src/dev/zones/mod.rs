@@ -22,7 +22,7 @@ pub(super) const ZONES_MAX: u8 = 26;
 /// A round trip of half a second is longer than any between two data centres.
 pub(super) const LATENCY_MS_MAX: u64 = 250;
 
-/// The zone of a node, counted from 1. Nodes take the zones in turn.
+/// Assigns zones round-robin. Node numbers start at 1.
 pub(super) fn zone_of(number: usize, zones: u8) -> Name {
     let letter = ('a'..='z').take(zones.into()).cycle().nth(number.saturating_sub(1)).unwrap_or('a');
     letter.to_string().parse().expect("a letter is a name")

@@ -69,7 +69,7 @@ impl Network {
                         Err(format!("the running `dynamo-node dev` cannot read the request: {error}"))
                     }
                 };
-                // The caller may have gone.
+                // The client may have disconnected.
                 let _ = control::send(&mut stream, &reply).await;
             });
         }

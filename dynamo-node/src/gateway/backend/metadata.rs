@@ -21,13 +21,14 @@ use super::{Backend, Bucket, TIMEOUT, unexpected_response};
 use crate::audit::Caller;
 use crate::inbox::Intake;
 
-/// The pauses between attempts to create a bucket while other changes win.
+/// The backoff between attempts to create a bucket, which can lose to concurrent metadata changes.
 const CREATE_PAUSES_MS: [u64; 5] = [10, 50, 150, 400, 900];
 
-/// A node that cannot confirm its metadata for so long after its start goes by what it has stored, like any node that is cut off.
+/// If the node cannot confirm its metadata this long after startup, it uses its stored copy, like any
+/// partitioned node.
 const STARTUP: Duration = Duration::from_secs(10);
 
-/// Lets concurrent requests share one confirmation or one creation.
+/// Lets concurrent requests share one metadata confirmation or bucket creation.
 #[derive(Debug)]
 pub(super) struct Metadata {
     started: Instant,
@@ -49,7 +50,7 @@ impl Metadata {
 }
 
 impl Backend {
-    /// The cluster metadata that is in force here.
+    /// This node's current cluster metadata.
     pub(in crate::gateway) fn declared(&self) -> Result<Arc<Declared>, Failure> {
         self.server
             .declared
@@ -58,7 +59,8 @@ impl Backend {
             .ok_or_else(|| Failure::Waiting { node: self.server.name.to_string() })
     }
 
-    /// A bucket as far as this node knows. Only [`Self::find_bucket`] can tell that there is none.
+    /// Looks up a bucket in the local metadata, which may be stale. Only [`Self::find_bucket`] can prove
+    /// absence.
     pub(in crate::gateway) fn bucket(&self, name: &Name) -> Result<Bucket, Failure> {
         let state = &self.declared()?.state;
         let found = state.buckets.iter().find(|(_, bucket)| bucket.name == *name);
@@ -70,7 +72,7 @@ impl Backend {
         })
     }
 
-    /// Creates a last-writer-wins bucket, unless somebody else was faster. It stands in the audit like any other change.
+    /// Creates a last-writer-wins bucket unless it already exists. The change is audited like any other.
     pub(in crate::gateway) async fn create(&self, name: &Name, from: SocketAddr) -> Result<Bucket, Failure> {
         let _alone = self.metadata.creating.lock().await;
         let mut failure = unexpected_response();
@@ -97,7 +99,7 @@ impl Backend {
         self.bucket(name).map_err(|_| failure)
     }
 
-    /// A bucket, even if it was created a moment ago through another node.
+    /// Looks up a bucket, including one that was just created through another node.
     pub(in crate::gateway) async fn find_bucket(&self, name: &Name) -> Result<Bucket, Failure> {
         match self.bucket(name) {
             Err(Failure::NoSuchBucket { .. }) => {

@@ -8,7 +8,7 @@ use shared::wire::update::{Update, Updated};
 use super::{Backend, Bucket, unexpected_response};
 
 impl Backend {
-    /// It is retried only after failures that wrote nothing.
+    /// Runs an update, retrying only after failures that wrote nothing.
     pub(in crate::gateway) async fn update(&self, update: Update) -> Result<Updated, Failure> {
         match self.request(Verb::Update(update)).await? {
             Answer::Updated(updated) => Ok(updated),
@@ -30,7 +30,7 @@ impl Backend {
         self.declared().is_ok_and(|declared| declared.state.is_ordered(bucket.id))
     }
 
-    /// For evaluating operations here. `None` is a bucket that does not exist yet.
+    /// The environment for evaluating operations in the gateway. `None` is a bucket that does not exist yet.
     pub(in crate::gateway) fn environment(
         &self,
         bucket: Option<Bucket>,

@@ -30,7 +30,7 @@ async fn read(call: &Call, key: &Key) -> Value {
     line(key, result)
 }
 
-/// Sends the last line. A client that hangs up early has seen no error.
+/// Sends the last line. An early disconnect by the client is not counted as an error.
 async fn end(call: &Call, output: Lines, result: Result<Value, Problem>) {
     if let Err(problem) = &result
         && output.has_client()
@@ -82,7 +82,7 @@ async fn send_keys(call: &Arc<Call>, mut walk: Walk, output: &mut Lines) -> Resu
 
 /// Reads or writes the key of each line of the body.
 pub(super) async fn each_line(call: Call, access: Access, mut body: Upload) -> Result<Page, Problem> {
-    // Before the answer begins, or a client that waits for `100 Continue` never sends.
+    // Read before starting the response, or a client that waits for `100 Continue` never sends the body.
     let first = body.line(line_bytes_max(&call)).await?;
     let (mut output, page) = Lines::open(&call.backend.memory.buffers);
     tokio::spawn(METER.scope(Arc::clone(&call.caller.meter), async move {
@@ -93,7 +93,7 @@ pub(super) async fn each_line(call: Call, access: Access, mut body: Upload) -> R
     Ok(page)
 }
 
-/// JSON takes at most six bytes for one.
+/// JSON escaping expands a byte to at most six.
 fn line_bytes_max(call: &Call) -> usize {
     usize::try_from(call.bucket.value_bytes_max * 6 + (128 << 10)).unwrap_or(usize::MAX)
 }

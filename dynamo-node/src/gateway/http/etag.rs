@@ -8,7 +8,7 @@ use shared::wire::update::{Precondition, Version};
 use super::form::{Page, Problem, with_header};
 use super::headers::list;
 
-/// The version of a value that was just written and has no siblings, if its context tells which dot it got.
+/// The version of a newly written value without siblings, if its dot can be identified from the context.
 pub(super) fn of_written(past: &Past) -> Option<Version> {
     let written = past.stamp?.wall;
     let mut dots = past.clock.entries().filter(|(_, at)| *at == written).map(|(dot, _)| dot);

@@ -27,7 +27,7 @@ pub(super) type Page = Response<UnsyncBoxBody<Bytes, Exhausted>>;
 
 pub(super) const CONTEXT: HeaderName = HeaderName::from_static("dynamo-context");
 
-/// HTTP clients refuse longer headers. Such a context is only in the JSON.
+/// HTTP clients reject longer headers, so a larger context is sent only in the JSON body.
 const HEADER_BYTES_MAX: usize = 12 * 1024;
 
 pub(super) fn page(kind: &str, body: impl Into<Bytes>) -> Page {
@@ -38,7 +38,7 @@ pub(super) fn boxed(body: Full<Bytes>) -> UnsyncBoxBody<Bytes, Exhausted> {
     body.map_err(|never| match never {}).boxed_unsync()
 }
 
-/// The same bytes, which count against the budget until hyper has written them.
+/// Wraps `bytes` so that they count against the memory budget until hyper has written them.
 pub(super) fn charged(pool: &Arc<Pool>, bytes: Bytes) -> Bytes {
     struct Charged {
         bytes: Bytes,
@@ -54,7 +54,7 @@ pub(super) fn charged(pool: &Arc<Pool>, bytes: Bytes) -> Bytes {
     Bytes::from_owner(Charged { bytes, _charge: charge })
 }
 
-/// The same for a page that is not streamed.
+/// Applies `charged` to the body of a response that is not streamed.
 pub(super) async fn charged_page(pool: &Arc<Pool>, page: Page) -> Result<Page, Problem> {
     let (head, body) = page.into_parts();
     let bytes = body.collect().await?.to_bytes();
@@ -80,7 +80,7 @@ pub(super) fn with_status(mut page: Page, status: StatusCode) -> Page {
     page
 }
 
-/// Why a request was not done. `code` is one that `dynamo-ctl explain` knows.
+/// An error response. `code` is one that `dynamo-ctl explain` documents.
 #[derive(Debug)]
 pub(super) struct Problem {
     pub(super) status: StatusCode,
@@ -89,7 +89,7 @@ pub(super) struct Problem {
     pub(super) outcome: Outcome,
 }
 
-/// Marks a page as a failure, for accounting.
+/// Marks a response as a failure, for accounting.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Failed(pub(super) &'static str);
 
@@ -99,7 +99,7 @@ pub(super) fn rate_limited(limited: &RateLimited) -> Page {
 }
 
 impl Problem {
-    /// `None` for the answers that are part of normal use.
+    /// `None` for problems that are part of normal use.
     pub(super) fn failure(&self) -> Option<Failed> {
         match self.code {
             "not-found" | "siblings" | "precondition-failed" => None,
@@ -131,7 +131,7 @@ impl Problem {
         self.with_members(json!({}))
     }
 
-    /// The page of a problem whose document has more members.
+    /// Builds the response, adding extension members to the problem document.
     pub(super) fn with_members(self, more: Value) -> Page {
         let mut page = with_status(
             page("application/problem+json", format!("{}\n", merged(self.to_json(), more))),
@@ -181,7 +181,7 @@ impl From<Exhausted> for Problem {
     }
 }
 
-/// The members of two objects.
+/// Merges two JSON objects.
 pub(super) fn merged(mut one: Value, other: Value) -> Value {
     if let (Value::Object(one), Value::Object(other)) = (&mut one, other) {
         one.extend(other);
@@ -193,12 +193,13 @@ pub(super) fn key(bytes: Vec<u8>) -> Result<Key, Problem> {
     Key::new(bytes).map_err(|error| Problem::malformed(error.to_string()))
 }
 
-/// Text as a string, anything else as `{"base64": ...}`, as `dynamo-ctl` writes it.
+/// Encodes UTF-8 as a string and other bytes as `{"base64": ...}`, like `dynamo-ctl`.
 pub(super) fn of_bytes(bytes: &[u8]) -> Value {
     str::from_utf8(bytes).map_or_else(|_| json!({ "base64": STANDARD.encode(bytes) }), Value::from)
 }
 
-/// The other way. Any other JSON is refused at its first byte, since a tree of it can take many times its size.
+/// Decodes the output of `of_bytes`. Other JSON is rejected at its first byte, since a parsed tree can be
+/// many times larger.
 pub(super) struct JsonBytes(pub(super) Vec<u8>);
 
 impl<'de> Deserialize<'de> for JsonBytes {
@@ -232,7 +233,7 @@ impl<'de> de::Visitor<'de> for BytesVisitor {
     }
 }
 
-/// All siblings with their context. Deletions show only beside a value.
+/// All siblings with their context. Tombstones are included only if there is also a value.
 pub(super) fn of_got(got: &Got) -> Value {
     let is_there = got.siblings.iter().any(|sibling| sibling.value.is_some());
     let siblings = got.siblings.iter().filter(|_| is_there).map(|sibling| {

@@ -20,7 +20,7 @@ pub(super) fn prefers_multipart(headers: &HeaderMap, alternative: &str) -> bool 
     multipart > 0.0 && multipart >= quality(headers, alternative)
 }
 
-/// Zero for a type that is not named.
+/// The q-value of a media type in `Accept`, or 0 if it is not listed.
 fn quality(headers: &HeaderMap, kind: &str) -> f32 {
     let of_element = |element: &str| {
         let mut parts = element.split(';').map(str::trim);
@@ -39,7 +39,7 @@ pub(super) fn refuse_conditions(headers: &HeaderMap) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Refuses a partial or encoded body, which would be taken for the whole, plain one.
+/// Rejects a partial or encoded body, which would otherwise be stored as if it were the whole value.
 pub(super) fn require_plain_body(headers: &HeaderMap) -> Result<(), Problem> {
     if headers.contains_key(CONTENT_RANGE) {
         return Err(Problem::malformed(

@@ -42,7 +42,7 @@ impl Call {
     }
 }
 
-/// Reads a key of this kind or, without one, as bytes. `hung_up` ends a long poll early.
+/// Reads a key as `kind`, or as bytes if that is `None`. `hung_up` ends a long poll early.
 pub(super) async fn get(
     call: &Call,
     key: Key,
@@ -91,7 +91,7 @@ async fn await_change(
     let get = Get { r: call.query.r, ..call.bucket.get(key) };
     let (mut end, mut has_ended, mut first) = (pin!(end), false, None);
     loop {
-        // A shared poll may be older than this request, so the answer always comes from a read of its own.
+        // A shared poll may predate this request, so the response always comes from a fresh read.
         let got = call.backend.poll(get.clone()).await?;
         let tag = Version::of(&got);
         let is_known = if headers.contains_key(IF_NONE_MATCH) {
@@ -136,7 +136,8 @@ fn represent(call: &Call, got: &Got, headers: &HeaderMap) -> Page {
             );
             sibling.expires_ms.iter().fold(page, |page, at_ms| with_header(page, EXPIRES, &at_ms.to_string()))
         }
-        // Not 300: `curl -f` and many libraries take that for success, and this document for the value.
+        // Not 300: `curl -f` and many libraries treat that as success, and would use this document as the
+        // value.
         Found::Several => {
             let detail = format!(
                 "the key has {} siblings; merge them, and PUT the result with this context",

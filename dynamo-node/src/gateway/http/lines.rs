@@ -1,4 +1,5 @@
-//! A streamed answer of JSON lines, produced within the memory budget. The last line says whether the stream is complete.
+//! A streamed response of JSON lines, produced within the memory budget. The last line says whether the
+//! stream is complete.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -16,7 +17,7 @@ use tokio::time::{Instant, Interval, interval};
 use super::form::{Page, Problem, charged, merged, with_header};
 use crate::gateway::memory::{Buffer, CHECK_INTERVAL, Charge, Claim, Exhausted, Pipeline, Pool, Priority};
 
-/// A client that has more to send, and reads nothing for this long, is taken to be blocked in sending.
+/// A client that has more to send and reads nothing for this long is assumed to be blocked on sending.
 const STALL_MAX: Duration = Duration::from_secs(30);
 
 struct Line {
@@ -31,9 +32,9 @@ pub(super) struct Lines {
     /// `None`: the client was evicted. An empty chunk ends the body; without one it is aborted.
     client: Option<mpsc::Sender<Bytes>>,
     checks: Interval,
-    /// When the client last took a chunk.
+    /// When the client last read a chunk.
     active: Instant,
-    /// Since when `unread` has not been empty.
+    /// When `unread` last became non-empty.
     unread_since: Instant,
     count: usize,
     failed: usize,
@@ -78,7 +79,7 @@ impl Lines {
         work: impl Future<Output = Value> + Send + 'static,
     ) -> Result<(), Problem> {
         loop {
-            // A client that sends everything before it reads cannot do without the buffer.
+            // A client that sends everything before reading needs the buffer to make progress.
             let stalled =
                 if is_sending && !self.unread.is_empty() { self.active.elapsed() } else { Duration::ZERO };
             let priority = (stalled >= CHECK_INTERVAL).then_some(Priority::Normal);
@@ -99,7 +100,7 @@ impl Lines {
         Ok(())
     }
 
-    /// Awaits something else, while the lines that were added make progress.
+    /// Awaits `other` while driving the pending lines.
     pub(super) async fn during<T>(&mut self, other: impl Future<Output = T>) -> Result<T, Problem> {
         let mut other = pin!(other);
         loop {
@@ -123,12 +124,12 @@ impl Lines {
         self.append(&format!("{last}\n"));
         while !self.unread.is_empty() && self.step().await.is_ok() {}
         if let Some(client) = self.client {
-            // If the client has gone, there is nobody to tell.
+            // The client may have disconnected.
             let _ = client.send(Bytes::new()).await;
         }
     }
 
-    /// Finishes a line, sends a chunk, or checks the budget. It is safe to cancel.
+    /// Finishes a line, sends a chunk, or checks the budget. Cancel-safe.
     async fn step(&mut self) -> Result<(), Problem> {
         let gone = || Problem::malformed("the client disconnected");
         let client = self.client.clone().filter(|client| !client.is_closed()).ok_or_else(gone)?;

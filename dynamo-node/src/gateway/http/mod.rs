@@ -1,15 +1,15 @@
-//! HTTP for applications. `openapi.json` describes it.
+//! The HTTP API, as specified in `openapi.json`.
 //!
-//! This file runs a connection, authenticates callers and routes.
+//! This file serves a connection, authenticates callers and routes requests.
 //!
 //! | module | purpose |
 //! |---|---|
 //! | `key`, `etag`, `conditional`, `watch` | one key, its preconditions, conditional writes and long polls |
 //! | `types` | counters, sets and maps |
-//! | `bulk`, `lines` | many keys, and the streamed answer |
+//! | `bulk`, `lines` | bulk requests and their streamed responses |
 //! | `query`, `headers`, `upload` | the parts of a request |
-//! | `form` | the shapes of answers |
-//! | `socket` | notices clients that lag or hang up |
+//! | `form` | response bodies |
+//! | `socket` | detects clients that lag or disconnect |
 
 mod bulk;
 mod conditional;
@@ -62,13 +62,13 @@ use crate::clients::ErrorKey;
 
 const OPENAPI: &str = include_str!("openapi.json");
 
-/// The longest head of a request: the longest context and the longest key fit.
+/// The size limit of the request line and headers. It fits the longest context and the longest key.
 const HEAD_BYTES_MAX: usize = 128 * 1024;
 
 /// When the node stops, a new connection has this long to send its request. Clients retry only on a connection that they reused.
 const FIRST_REQUEST_GRACE: Duration = Duration::from_secs(1);
 
-/// A request for one bucket, from a caller that was let in.
+/// An authorised request for one bucket.
 struct Call {
     backend: Arc<Backend>,
     caller: Caller,
@@ -100,7 +100,7 @@ impl Call {
         self.caller.meter.count(1, error);
     }
 
-    /// What lasts asks again: the token may have been revoked meanwhile.
+    /// Rechecks access during a long request, since the token may have been revoked.
     fn may(&self, access: Access) -> Result<(), Failure> {
         self.caller.may(&self.backend, access, &self.name)
     }
@@ -175,7 +175,8 @@ async fn respond(
     Ok(with_header(with_header(page, X_CONTENT_TYPE_OPTIONS, "nosniff"), CACHE_CONTROL, "no-store"))
 }
 
-/// Only a verdict on the credentials is a 401. A node that cannot check them sends the caller to another.
+/// Only invalid credentials get a 401. A node that cannot check them returns an error to retry on another
+/// node.
 fn refusal(failure: Failure) -> Page {
     if !matches!(failure, Failure::NotAuthorised { .. }) {
         return Problem::from(failure).into_page();
@@ -198,7 +199,7 @@ async fn admit(backend: &Backend, caller: Caller, headers: &HeaderMap) -> Result
         };
     caller.verify(backend).await?;
     caller.admit(backend)?;
-    // A page in a browser can reach loopback too, and under a host name of its own.
+    // A web page can reach loopback too, even under its own host name (DNS rebinding).
     let host = headers.get(HOST).and_then(|host| Authority::try_from(host.as_bytes()).ok());
     let is_loopback = |host: &str| {
         host == "localhost" || host.trim_matches(['[', ']']).parse().is_ok_and(|ip: IpAddr| ip.is_loopback())

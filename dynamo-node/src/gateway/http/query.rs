@@ -1,4 +1,5 @@
-//! The parameters of a request. One that is unknown is refused: a misspelled `ttl` must not make a value live for ever.
+//! Query parameters. Unknown ones are rejected, so that a misspelled `ttl` cannot store a value that never
+//! expires.
 
 use std::time::Duration;
 
@@ -73,7 +74,7 @@ impl Query {
     }
 }
 
-/// A duration, or `never`, which the core takes as zero.
+/// Parses a duration, or `never`, which the core represents as 0.
 pub(super) fn time_to_live_ms(text: &str) -> Result<u64, String> {
     match quantity::milliseconds(text) {
         _ if text == "never" => Ok(0),

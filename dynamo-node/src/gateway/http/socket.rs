@@ -30,7 +30,7 @@ impl<S> Socket<S> {
         Self(Mutex::new(State { stream, meter, peeked: None, unread: None }))
     }
 
-    /// The size of the output that the client has not finished reading, and since when it has been waiting.
+    /// The size of the output that the client has not read yet, and when it became pending.
     pub(super) fn unread(&self) -> Option<(usize, Instant)> {
         self.state().unread
     }

@@ -17,7 +17,8 @@ use crate::gateway::memory::{CHECK_INTERVAL, Charge, Exhausted, Pool};
 /// How long a value, or one line of a stream, may take to arrive.
 const BODY_MAX: Duration = Duration::from_secs(30);
 
-/// Dropping it discards the rest of the body: many clients read no answer before they have sent everything.
+/// Dropping it drains the rest of the body, because many clients read no response until they have sent
+/// everything.
 pub(super) struct Upload {
     body: Option<Incoming>,
     /// Received, and not consumed yet.
@@ -47,7 +48,7 @@ impl Upload {
         if announced > max {
             return Err(Failure::ValueTooLong { bytes: announced, max }.into());
         }
-        // All at once, so that uploads do not each hold a part while they wait for the rest.
+        // Reserve everything up front, so that uploads do not each hold a part while waiting for the rest.
         let charge = self.pool.charge();
         charge.reserve(usize::try_from(announced).unwrap_or(usize::MAX)).await?;
         let (mut value, mut begun) = (Vec::with_capacity(charge.bytes()), Instant::now());
@@ -62,7 +63,7 @@ impl Upload {
         Ok((value.into(), charge))
     }
 
-    /// `None` at the end.
+    /// Reads the next line, or returns `None` at the end of the body.
     pub(super) async fn line(&mut self, max: usize) -> Result<Option<Line>, Problem> {
         let (mut text, charge, mut begun) = (Vec::new(), self.pool.charge(), Instant::now());
         self.lines += 1;
@@ -81,7 +82,7 @@ impl Upload {
         Ok((!text.is_empty()).then_some(Line { number: self.lines, text, charge }))
     }
 
-    /// Returns the time spent waiting for memory, which is not the client's delay.
+    /// Returns the time spent waiting for memory, which does not count against the client's timeout.
     async fn consume(
         &mut self,
         bytes: usize,

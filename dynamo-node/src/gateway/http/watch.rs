@@ -39,7 +39,7 @@ async fn poll(backend: Arc<Backend>, get: Get, results: watch::Sender<Option<Ver
     loop {
         sleep(POLL_INTERVAL).await;
         {
-            // Under the lock, so that nobody subscribes to a poll that is ending.
+            // Checked under the lock, so that no watcher subscribes to a poll that is ending.
             let mut polls = polls(&backend);
             if results.is_closed() {
                 polls.remove(&(get.bucket, get.key, get.r));

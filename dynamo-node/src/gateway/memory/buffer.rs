@@ -11,7 +11,8 @@ use super::{Charge, Pool};
 
 const CHUNK_BYTES: usize = 64 << 10;
 
-/// What an idle connection reads into. Only whole pages are charged, so small requests do not touch the shared counter.
+/// The read buffer size of an idle connection. Only whole pages are charged, so small requests do not touch
+/// the shared counter.
 const PAGE_BYTES: usize = 4096;
 
 pub(in crate::gateway) struct Buffer {
@@ -73,7 +74,7 @@ impl Buffer {
         self.tail.extend_from_slice(bytes);
     }
 
-    /// Appends the result of one read. It is safe to cancel.
+    /// Appends the result of one read. Cancel-safe.
     pub(in crate::gateway) async fn read_from(
         &mut self,
         reader: &mut (impl AsyncRead + Unpin),

@@ -28,7 +28,7 @@ pub(super) use self::pipeline::{AT_ONCE, Claim, Job, Pipeline};
 /// A request of this size is never refused, and no connection is evicted for holding this much.
 pub(super) const SMALL_BYTES: usize = 16 << 10;
 
-/// A connection that holds more has [`Priority::Low`] for what it can do without.
+/// A connection that holds more gets [`Priority::Low`] for optional allocations.
 const FAIR_BYTES: usize = 256 << 10;
 
 /// The least that a get reserves, since its result may be larger than any recent one.
@@ -42,7 +42,7 @@ pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How often a waiting request tries again. Waking all waiters at every release would cost more.
 pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(25);
 
-/// A shorter wait is ordinary backpressure, and evicts nobody.
+/// A shorter wait is ordinary backpressure, and causes no evictions.
 const SHORTAGE_AFTER: Duration = Duration::from_millis(500);
 
 /// During a shortage, a client has this long to finish a request or to read its replies.
@@ -109,7 +109,7 @@ impl Memory {
         timeout(WAIT_MAX, self.await_read()).await.ok()?
     }
 
-    /// Adapts what the next gets reserve.
+    /// Updates the size estimate that later gets reserve.
     pub(super) fn record_read(&self, got: &Got) {
         let bytes = value_bytes(got);
         self.read_bytes.update(Relaxed, Relaxed, |before| (before - before / 64).max(bytes));
@@ -136,12 +136,12 @@ pub(super) fn value_bytes(got: &Got) -> usize {
     got.siblings.iter().flat_map(|sibling| &sibling.value).map(|value| value.0.len()).sum()
 }
 
-/// How far a pool may be filled for a purpose.
+/// How full a pool may be for an allocation to succeed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Priority {
-    /// To one half: what only makes a connection faster, such as running ahead of a client that has replies to read.
+    /// Up to one half. For optimisations, such as running ahead of a client that has unread replies.
     Low,
-    /// To seven eighths. The rest is for small requests and for replies.
+    /// Up to seven eighths. The rest is reserved for small requests and replies.
     Normal,
 }
 
@@ -183,7 +183,7 @@ impl Pool {
         })
     }
 
-    /// A charge of no bytes yet.
+    /// Creates an empty charge against this pool.
     pub(super) fn charge(self: &Arc<Self>) -> Charge {
         Charge { pool: Arc::clone(self), bytes: AtomicUsize::new(0) }
     }
@@ -196,14 +196,14 @@ impl Pool {
         self.used() < self.limit_for(priority)
     }
 
-    /// Whether a connection has to free `held` bytes, with which it has been waiting for its client `since` then.
+    /// Whether a connection must free `held` bytes. `since` is when it started waiting for its client.
     pub(super) fn evicts(&self, held: usize, since: Instant) -> bool {
         held > SMALL_BYTES
             && since.elapsed() > LAG_MAX
             && Instant::now() < *self.shortage_until.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Reports a request that has been waiting for memory `since` then. Fails when it has to give up.
+    /// Reports a request that started waiting for memory at `since`. Fails once the wait has timed out.
     pub(super) fn keep_waiting(&self, since: Instant) -> Result<(), Exhausted> {
         if since.elapsed() > SHORTAGE_AFTER {
             self.declare_shortage();
@@ -265,7 +265,8 @@ impl Charge {
         self.add_within(bytes, limit).then_some(()).ok_or(Exhausted::Busy)
     }
 
-    /// The same for a caller that cannot wait. A failure evicts slow clients, so that a retry can succeed.
+    /// Like `try_grow`, for a caller that cannot wait. A failure evicts slow clients, so that a retry can
+    /// succeed.
     pub(super) fn grow(&self, bytes: usize) -> Result<(), Exhausted> {
         let result = self.try_grow(bytes);
         if result == Err(Exhausted::Busy) {
@@ -274,7 +275,7 @@ impl Charge {
         result
     }
 
-    /// The same, with waiting.
+    /// Like `try_grow`, but waits for memory.
     pub(super) async fn reserve(&self, bytes: usize) -> Result<(), Exhausted> {
         let since = Instant::now();
         loop {

@@ -11,19 +11,19 @@ use shared::key::VALUE_BYTES_MAX_DEFAULT;
 use super::{Charge, Priority, SMALL_BYTES};
 use crate::gateway::access::Access;
 
-/// Requests of one client that run at once.
+/// The maximum number of concurrent requests per client.
 pub(in crate::gateway) const AT_ONCE: usize = 64;
 
-/// How far a client is read ahead of its oldest unanswered request.
+/// The maximum number of pipelined requests that await a reply.
 const UNANSWERED_MAX: usize = 1024;
 
-/// Replies wait for a client that reads only after it has sent everything, up to this many bytes.
+/// The limit on buffered replies for a client that reads only after sending everything.
 const UNREAD_BYTES_MAX: usize = 64 << 20;
 
-/// Roughly what a running request takes besides its arguments and its reply.
+/// The approximate memory of a running request, excluding its arguments and reply.
 const OVERHEAD_BYTES: usize = 2048;
 
-/// What a request touches.
+/// The key and access mode of a request, used to order it against others.
 pub(in crate::gateway) struct Claim {
     /// `None`: more than one key, or the connection itself.
     pub(in crate::gateway) key: Option<Bytes>,
@@ -48,7 +48,7 @@ pub(in crate::gateway) trait Job<T>: Sized + Send + 'static {
         1
     }
 
-    /// Does the shared work. Returns what is left to run of each job, which joins no other batch.
+    /// Does the shared work. Returns the remaining work of each job, which is not batched again.
     fn run_batch(batch: Vec<Self>) -> impl Future<Output = Vec<Self>> + Send + 'static {
         ready(batch)
     }
@@ -78,7 +78,7 @@ enum Progress<T, J> {
 struct Queue<J> {
     waiting: VecDeque<(Ticket, J)>,
     running: usize,
-    /// Of the running requests.
+    /// The access mode of the running requests.
     access: Access,
 }
 
@@ -156,8 +156,9 @@ impl<T: 'static, J: Job<T>> Pipeline<T, J> {
         self.slots.is_empty()
     }
 
-    /// Whether a request may be added now; `charge` then includes its expected reply. A client that has read all its replies may always
-    /// add one, so a refusal never means waiting for other clients. `priority` overrides the one that follows from what is held.
+    /// Returns whether a request may be added now, and if so adds its expected reply to `charge`. A client
+    /// that has read all its replies may always add one, so it never waits for other clients. `priority`
+    /// overrides the default, which depends on the memory held.
     pub(in crate::gateway) fn admit(
         &self,
         claim: &Claim,
@@ -200,7 +201,7 @@ impl<T: 'static, J: Job<T>> Pipeline<T, J> {
         self.slots.push_back(Slot { claim, charge, reply: None });
     }
 
-    /// The next reply; `None` if all requests are answered. It is safe to cancel.
+    /// The next reply, or `None` if all requests are answered. Cancel-safe.
     pub(in crate::gateway) async fn next(&mut self) -> Option<T> {
         while self.slots.front()?.reply.is_none() {
             self.start_ready();
@@ -292,7 +293,7 @@ mod tests {
             });
         }
         assert!(!pipeline.admit(&Claim::exclusive(), &pool.charge(), 0, None));
-        // Returns what starts and what is answered when these requests finish.
+        // Completes the given requests. Returns the requests that start and the replies that are released.
         let mut finish = |numbers: &[usize]| {
             gates.retain(|number, _| !numbers.contains(number));
             let replies: Vec<_> = (0..20).filter_map(|_| pipeline.next().now_or_never().flatten()).collect();

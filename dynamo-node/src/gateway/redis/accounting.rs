@@ -33,7 +33,7 @@ fn find(list: &'static str, word: &[u8]) -> Option<&'static str> {
     list.split(' ').find(|known| known.as_bytes().eq_ignore_ascii_case(word))
 }
 
-/// The keys of a command, and at least one.
+/// The number of keys in a command, at least 1.
 fn cost(request: &Request) -> u32 {
     let keys = request.command.as_ref().map_or(1, |command| command.keys(&request.arguments).len());
     u32::try_from(keys.max(1)).unwrap_or(u32::MAX)
@@ -62,7 +62,7 @@ pub(super) fn throttle(session: &mut Session, request: &mut Request) {
 pub(super) struct Running {
     database: Arc<Database>,
     name: &'static str,
-    /// Its place in the command table.
+    /// The index in the command table.
     index: Option<usize>,
     is_rejected: bool,
     cost: u32,

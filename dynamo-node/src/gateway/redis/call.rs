@@ -16,7 +16,7 @@ use super::expiry::Unit;
 /// Parses the arguments for one key, starting with that key.
 pub(super) type Parse = fn(&[Bytes]) -> Result<Call, Error>;
 
-/// What a command does to one key.
+/// The operation that a command performs on one key, and its reply format.
 #[derive(Debug, Clone)]
 pub(super) struct Call {
     pub(super) operation: Operation,
@@ -88,7 +88,7 @@ impl Call {
     }
 }
 
-/// What Redis calls a type.
+/// The Redis name of a data type.
 pub(super) fn type_name(data_type: DataType) -> &'static str {
     match data_type {
         DataType::Set => "set",

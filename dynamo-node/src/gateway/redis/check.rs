@@ -15,7 +15,7 @@ use super::{eval, keyspace, strings};
 pub(super) fn check(database: &Database, command: &Command, words: &[Bytes]) -> Result<(), Error> {
     if !matches!(command.run, Run::Session(_)) {
         database.may(command.access)?;
-        // This node may only be behind, so the error is a retryable one.
+        // This node's metadata may just be stale, so the error is retryable.
         database.bucket().map_err(|_| {
             Error(format!(
                 "TRYAGAIN this node does not know the bucket {}; retry, or check gateway.databases",

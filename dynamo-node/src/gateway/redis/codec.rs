@@ -5,10 +5,10 @@ use shared::error::{Failure, Outcome as Known};
 
 use crate::gateway::memory::{Buffer, Exhausted};
 
-/// The most bytes of one command, transaction or reply.
+/// The size limit of a command, transaction or reply.
 pub(super) const BYTES_MAX: usize = 64 << 20;
 
-/// What a command answers.
+/// A RESP reply.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Reply {
     Status(&'static str),
@@ -93,7 +93,7 @@ impl Error {
         Self::new(format_args!("wrong number of arguments for '{command}' command"))
     }
 
-    /// Whether a valid command met a limit that Redis does not have.
+    /// Whether a valid command hit a limit that Redis does not have.
     pub(super) fn is_limit(&self) -> bool {
         ["[collection-too-large]", "[value-too-long]", "[bucket-keeps-siblings]", "[script-limit]"]
             .iter()
@@ -138,7 +138,7 @@ pub(super) fn integer(word: &[u8]) -> Result<i64, Error> {
         .ok_or_else(|| Error::new("value is not an integer or out of range"))
 }
 
-/// An argument as a keyword, and short enough for an error.
+/// An argument in upper case, truncated to fit in an error message.
 pub(super) fn keyword(word: &[u8]) -> String {
     String::from_utf8_lossy(word.get(..64).unwrap_or(word)).to_ascii_uppercase()
 }
@@ -153,7 +153,7 @@ pub(super) fn encode(output: &mut Buffer, outcome: Outcome, is_resp3: bool) {
     let mut line =
         |kind: char, text: &dyn std::fmt::Display| output.extend(format!("{kind}{text}\r\n").as_bytes());
     match outcome {
-        // A line end in it would begin another reply.
+        // A line break in the message would start another reply.
         Err(Error(words)) | Ok(Reply::Error(Error(words))) => {
             line('-', &words.replace(char::is_control, " "));
         }

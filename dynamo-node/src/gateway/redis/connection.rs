@@ -20,10 +20,11 @@ use crate::gateway::memory::{
     Buffer, CHECK_INTERVAL, Claim, EVICTED, Exhausted, Pipeline, Pool, Priority, RETRY_INTERVAL, SMALL_BYTES,
 };
 
-/// A command that was begun has to be complete within this time.
+/// How long a client has to finish sending a command.
 const COMMAND_MAX: Duration = Duration::from_secs(30);
 
-/// A client that reads nothing for this long, while no more of its input fits, is taken to be blocked in sending.
+/// A client that reads nothing for this long while its input buffer is full is assumed to be blocked on
+/// sending.
 const STALL_MAX: Duration = Duration::from_secs(10);
 
 struct Connection<'a> {
@@ -34,11 +35,11 @@ struct Connection<'a> {
     decoder: Decoder,
     running: Pipeline<Outcome, Task>,
     output: Buffer,
-    /// When the client last began a command or took a reply.
+    /// When the client last started a command or read a reply.
     active: Instant,
-    /// Since when `output` has not been empty.
+    /// When `output` last became non-empty.
     unread_since: Instant,
-    /// Since when the decoder has been waiting for memory.
+    /// When the decoder started waiting for memory.
     starved_since: Option<Instant>,
 }
 
@@ -129,7 +130,7 @@ impl Connection<'_> {
         !self.input.is_empty() || self.decoder.is_begun()
     }
 
-    /// Whether commands have been waiting for this long because the client takes no replies.
+    /// Whether commands have been blocked for `duration` because the client is not reading replies.
     fn is_stalled(&self, duration: Duration) -> bool {
         !self.session.accepted.is_empty() && self.running.is_empty() && self.active.elapsed() >= duration
     }
@@ -179,7 +180,7 @@ impl Connection<'_> {
                 }
                 Ok(Decoded::NeedsInput) => return None,
                 Ok(Decoded::NeedsMemory) => {
-                    // The wait for memory is not the client's delay.
+                    // Waiting for memory does not count against the client's timeout.
                     self.active = Instant::now();
                     let is_same_wait = self.input.len() == before && self.running.is_empty();
                     let since = starved_since.filter(|_| is_same_wait).unwrap_or(self.active);
@@ -204,13 +205,13 @@ impl Connection<'_> {
 
     fn check_memory(&mut self) -> io::Result<()> {
         if self.session.accepted.is_empty() {
-            // A large transaction leaves its capacity behind.
+            // Release the capacity left by a large transaction.
             self.session.accepted.shrink_to(1);
         }
         let accepted: usize = self.session.accepted.iter().map(|request| request.charge.bytes()).sum();
         let held = self.output.len() + self.input.len() + accepted;
         if self.output.len() >= SMALL_BYTES && self.pool.evicts(held, self.unread_since) {
-            // An error in place of the dropped replies would deny commands that were executed.
+            // Disconnect: an error in place of the dropped replies would report executed commands as failed.
             self.backend.stats.evicted.fetch_add(1, Relaxed);
             self.backend.note_refusal(self.session.database.caller.from, "busy", EVICTED);
             return Err(io::Error::other(EVICTED));
@@ -243,7 +244,7 @@ impl Connection<'_> {
     }
 }
 
-/// Writes some bytes, or flushes what TLS has kept back if there are none.
+/// Writes some of `bytes`, or flushes the TLS buffer if `bytes` is empty.
 async fn write_some(writer: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> io::Result<usize> {
     if bytes.is_empty() {
         return writer.flush().await.map(|()| 0);

@@ -1,4 +1,5 @@
-//! The contexts that one connection remembers for its client. Forgetting one makes a sibling at the next write, and loses nothing.
+//! A per-connection cache of causal contexts. An eviction creates a sibling on the next write, but loses no
+//! data.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,12 +12,12 @@ use crate::gateway::memory::{Charge, Memory, Pool, Priority};
 /// The size of a generation while memory is plentiful.
 const GENERATION_BYTES_MAX: usize = 6 << 20;
 
-/// Its size when other connections have used up the budget.
+/// The size of a generation when other connections have used up the budget.
 const GENERATION_BYTES_MIN: usize = 8 << 10;
 
 pub(super) struct Contexts {
     pool: Arc<Pool>,
-    /// The newer and the older generation. When the newer is full, the older is forgotten.
+    /// The newer and the older generation. When the newer is full, the older is dropped.
     generations: Mutex<[Generation; 2]>,
 }
 

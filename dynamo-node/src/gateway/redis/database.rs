@@ -1,4 +1,5 @@
-//! A Redis database is a bucket. Where that keeps siblings, the connection remembers the context of each key for its client.
+//! Maps a Redis database to a bucket. If the bucket keeps siblings, the connection tracks each key's context
+//! for the client.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -24,7 +25,7 @@ use crate::gateway::access::{Access, Caller};
 use crate::gateway::backend::{Backend, Bucket, TIMEOUT};
 use crate::gateway::memory::value_bytes;
 
-/// As many as Redis has.
+/// The same default as in Redis.
 const DATABASES: usize = 16;
 
 /// The number of the database that stores scripts. No client can select it.
@@ -75,7 +76,7 @@ impl Database {
         }
     }
 
-    /// Another database for the same connection, if there is one of that number.
+    /// Database `number` for the same connection, if it exists.
     pub(super) fn other(&self, number: usize) -> Option<Self> {
         (number < count_of(&self.backend.config)).then(|| Self {
             number,
@@ -88,7 +89,7 @@ impl Database {
         Self { number: SCRIPTS, name: "redis-scripts".parse().expect("it is a valid name"), ..self.clone() }
     }
 
-    /// What the connection watches, in any database.
+    /// The connection's `WATCH` state, across all databases.
     pub(super) fn watch(&self) -> MutexGuard<'_, Watch> {
         self.watch.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -97,12 +98,12 @@ impl Database {
         Ok(self.caller.may(&self.backend, access, &self.name)?)
     }
 
-    /// Whether its bucket is one that exists for Redis clients alone.
+    /// Whether the bucket is dedicated to Redis clients.
     pub(super) fn is_own(&self) -> bool {
         self.number == SCRIPTS || self.name.as_str() == format!("redis-{}", self.number)
     }
 
-    /// `None`: this node has not heard of a write to it.
+    /// `None` if the bucket is created on first write and is not in the local metadata yet.
     pub(super) fn bucket(&self) -> Result<Option<Bucket>, Failure> {
         match self.backend.bucket(&self.name) {
             Err(Failure::NoSuchBucket { .. }) if self.is_own() => Ok(None),
@@ -110,7 +111,7 @@ impl Database {
         }
     }
 
-    /// `None`: nobody has written to it yet, through any node.
+    /// `None` if no write through any node has created the bucket yet.
     pub(super) async fn existing_bucket(&self) -> Result<Option<Bucket>, Failure> {
         match self.backend.find_bucket(&self.name).await {
             Err(Failure::NoSuchBucket { .. }) if self.is_own() => Ok(None),
@@ -132,7 +133,7 @@ impl Database {
         })
     }
 
-    /// All siblings. The client is not taken to have seen them.
+    /// Reads all siblings, without recording their context as seen by the client.
     pub(super) async fn look(&self, key: &Key) -> Result<Option<Got>, Failure> {
         let Some(bucket) = self.existing_bucket().await? else { return Ok(None) };
         let got = self.backend.get(bucket.get(key.clone())).await?;
@@ -140,7 +141,8 @@ impl Database {
         Ok(Some(got))
     }
 
-    /// The only value; none for a collection. The client is not taken to have seen it.
+    /// Reads the single value, or `None` for a collection, without recording its context as seen by the
+    /// client.
     pub(super) async fn peek(&self, key: &Key) -> Result<Option<Entry>, Error> {
         self.look(key).await?.filter(|got| !is_collection(got)).map_or(Ok(None), |got| only(key, &got))
     }
@@ -151,7 +153,7 @@ impl Database {
         }
     }
 
-    /// What the client last read or wrote of a key, in a bucket that keeps siblings.
+    /// The context of the client's last read or write of `key`, in a bucket that keeps siblings.
     pub(super) fn seen(&self, key: &Key) -> Option<Context> {
         // In a linearizable bucket, a context would make the write conditional.
         self.contexts
@@ -159,13 +161,14 @@ impl Database {
             .filter(|_| !matches!(self.bucket(), Ok(Some(bucket)) if self.backend.is_linearizable(bucket)))
     }
 
-    /// Writes in the place of what the client has seen.
+    /// Writes a value that replaces the versions that the client has seen.
     pub(super) async fn set(&self, key: &Key, value: Bytes, expiry: Expiry) -> Result<(), Error> {
         let command = Command::Set { value: Value(value), expiry: Some(expiry), context: self.seen(key) };
         self.apply(key, command, None, false).await
     }
 
-    /// If the process was suspended during the read, its result may be older than a deletion that is purged by now.
+    /// Fails if the read took too long, as when the process was suspended: its result may predate a tombstone
+    /// that has since been purged.
     pub(super) async fn look_before_write(&self, key: &Key) -> Result<Option<Got>, Failure> {
         let (began, got) = (Instant::now(), self.look(key).await?);
         if began.elapsed() > 4 * TIMEOUT { Err(self.backend.busy()) } else { Ok(got) }
@@ -214,7 +217,7 @@ impl Database {
             .backend
             .put_at(bucket, mutation.into_put(bucket.id, key.clone()), now_us / 1_000, stamping)
             .await?;
-        // Beside the siblings of others there is no context for it. Its request names this write alone.
+        // A write with concurrent siblings returns no context, so identify it by its request id.
         Ok(Some(written.context.or_else(|| self.with_request(key, before.as_ref(), id))))
     }
 
@@ -222,7 +225,7 @@ impl Database {
         let (token, declared) = (self.token(key)?, self.backend.declared().ok()?);
         let mut past =
             before.and_then(|context| open(&declared.secret, token, context).ok()).unwrap_or_default();
-        // Ids of this gateway ascend. The last few are enough for a replica that is behind.
+        // This gateway's request ids increase. The last few are enough for a lagging replica.
         while past.requests.len() >= 16 {
             past.requests.pop_first();
         }
@@ -230,7 +233,7 @@ impl Database {
         seal(&declared.secret, token, past).ok()
     }
 
-    /// `None` in a bucket without siblings, where nothing has to be remembered.
+    /// `None` in a bucket without siblings, where contexts are not tracked.
     fn token(&self, key: &Key) -> Option<Token> {
         self.bucket()
             .ok()?

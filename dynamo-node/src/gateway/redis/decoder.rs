@@ -32,7 +32,7 @@ impl Request {
     }
 }
 
-/// The memory that these words take.
+/// The memory used by the arguments.
 pub(super) fn size(words: &[Bytes]) -> usize {
     words.iter().map(|word| word.len() + size_of::<Bytes>()).sum()
 }
@@ -44,7 +44,7 @@ pub(super) enum Decoded {
     NeedsMemory,
 }
 
-/// What comes next.
+/// The next element that the decoder expects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Expects {
     Command,
@@ -105,7 +105,7 @@ impl Decoder {
         self.refusal = Some(error);
     }
 
-    /// After an error nothing more can be read.
+    /// Decodes the next command. Errors are fatal for the connection.
     pub(super) fn next(&mut self, input: &mut Buffer, is_known: bool) -> Result<Decoded, Error> {
         loop {
             match self.expects {
@@ -215,7 +215,7 @@ mod tests {
 
     use super::*;
 
-    /// The words of each command, when the bytes arrive in pieces of `size`.
+    /// Decodes `sent` in chunks of `size` bytes, and returns each command's name and arguments.
     fn decode(sent: &[u8], size: usize, is_known: bool) -> Result<Vec<Vec<Bytes>>, Error> {
         let pool = Pool::new(64 << 10);
         let (mut decoder, mut input, mut read) = (Decoder::new(&pool), Buffer::new(&pool), Vec::new());

@@ -33,7 +33,7 @@ pub(super) struct Eval {
     source: OnceLock<Bytes>,
     /// Checked at the first write, so that a read-only token can run scripts that only read.
     write_permission: OnceLock<Result<(), Error>>,
-    /// The key that the last evaluation began with, if it was given another.
+    /// The first key that the last evaluation accessed, if it was run on a different one.
     wanted: Mutex<Option<Key>>,
 }
 
@@ -65,7 +65,7 @@ impl Eval {
         key_of(&self.keys).ok()
     }
 
-    /// Comes before `evaluate`.
+    /// Loads the script's source. Must be called before `evaluate`.
     pub(super) async fn load(&self) -> Result<(), Error> {
         self.database.backend.check_updates()?;
         let source = if self.command.starts_with("evalsha") {
@@ -77,7 +77,7 @@ impl Eval {
         Ok(())
     }
 
-    /// Runs it on whichever key it uses.
+    /// Runs the script, restarting it if it uses a key other than its first declared one.
     pub(super) async fn run(self) -> Outcome {
         let eval = Arc::new(self);
         let mut outcome = eval.run_on(eval.declared_key()).await?;
@@ -144,7 +144,7 @@ impl Eval {
         Ok(reply)
     }
 
-    /// The command that the script calls, if it may, and its arguments.
+    /// Resolves and authorises a command that the script calls, and returns it with its arguments.
     fn command<'a>(&self, words: &'a [Bytes]) -> Result<(&'static Command, &'a [Bytes]), Error> {
         let (name, words) = words.split_first().ok_or_else(|| Error::new("redis.call needs a command"))?;
         let command = table::find(name, words.len())?;
@@ -162,7 +162,7 @@ impl Eval {
     }
 }
 
-/// Whose share of the workers and of the stored scripts a connection uses.
+/// The credential whose worker share and script allowance the connection uses.
 pub(super) fn credential(database: &Database) -> Credential {
     database.caller.meter.tally().id.credential.clone()
 }

@@ -24,10 +24,10 @@ use crate::gateway::memory::Charge;
 
 pub(super) struct Plan {
     stages: Vec<Stage>,
-    /// For each command, how many of the slots are its own, and how they make its reply.
+    /// For each command, its number of slots and how to combine them into a reply.
     commands: Vec<(usize, Combine)>,
     slots: Slots,
-    /// Covers the commands until they have run.
+    /// Accounts for the commands' memory until they have run.
     _charge: Charge,
 }
 
@@ -63,7 +63,7 @@ impl Plan {
         self.stages.push(Stage::Keys([(target, Group::new(database, Some(version)))].into()));
     }
 
-    /// Adds the next command. One about the connection runs at once.
+    /// Adds the next command. Connection commands run immediately.
     pub(super) fn add(
         &mut self,
         session: &mut Session,

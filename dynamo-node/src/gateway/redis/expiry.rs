@@ -1,4 +1,4 @@
-//! The commands about a key's time to live. In a plain string it is part of the value, so a change writes the value again.
+//! The TTL commands. A plain string stores its TTL with the value, so changing it rewrites the value.
 
 use bytes::Bytes;
 use dynamo_core::gateway::{Condition, Expiry};
@@ -8,7 +8,7 @@ use super::call::{Call, Format};
 use super::codec::{Error, integer, keyword};
 use crate::gateway::backend::now_ms;
 
-/// How a command names a moment.
+/// The unit and origin of a time argument.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Unit {
     Seconds,
@@ -18,7 +18,7 @@ pub(super) enum Unit {
 }
 
 impl Unit {
-    /// From when it counts, and in steps of how many milliseconds.
+    /// The unit's origin and length, both in milliseconds.
     fn scale(self, now_ms: u64) -> (i64, i64) {
         match self {
             Self::Seconds => (now_ms.cast_signed(), 1000),
@@ -40,13 +40,13 @@ impl Unit {
         })
     }
 
-    /// A time in this unit, rounded.
+    /// Converts `at_ms` to this unit, rounding to nearest.
     pub(super) fn express(self, at_ms: u64, now_ms: u64) -> i64 {
         let (zero_ms, step_ms) = self.scale(now_ms);
         (i64::try_from(at_ms).unwrap_or(i64::MAX) - zero_ms).max(0).saturating_add(step_ms / 2) / step_ms
     }
 
-    /// A time that has to be above zero.
+    /// Parses an expiry time, which must be positive.
     pub(super) fn life(self, time: &[u8], command: &str) -> Result<Expiry, Error> {
         Some(integer(time)?)
             .filter(|time| *time > 0)
@@ -59,7 +59,7 @@ fn invalid(command: &str) -> Error {
     Error::new(format_args!("invalid expire time in '{command}' command"))
 }
 
-/// `EX 10` and its like.
+/// Parses an option such as `EX 10`.
 pub(super) fn life_of(option: &[u8], time: &[u8], command: &str) -> Result<Expiry, Error> {
     let unit = match keyword(option).as_str() {
         "EX" => Unit::Seconds,

@@ -62,7 +62,7 @@ fn server(backend: &Backend) -> Vec<String> {
 }
 
 fn clients(backend: &Backend) -> Vec<String> {
-    // No blocking command is served.
+    // Blocking commands are not supported.
     vec![
         format!("connected_clients:{}", port(backend).0.open),
         format!("maxclients:{}", backend.clients().connections_max()),

@@ -1,4 +1,4 @@
-//! The commands about keys, whatever their values: whether they exist, deleting and listing them.
+//! Commands for keys of any type: existence checks, deletion and listing.
 
 use std::collections::BTreeSet;
 use std::slice;
@@ -19,13 +19,14 @@ use crate::gateway::access::Access;
 use crate::gateway::backend::Found;
 use crate::gateway::listing::Walk;
 
-/// A cursor is the leading bits of the last key's token, plus one. Any node can go on from it, and JavaScript holds it exactly.
+/// A cursor is the leading bits of the last key's token, plus one. Any node can resume from it, and it fits a
+/// JavaScript number.
 const CURSOR_BITS: u32 = 52;
 
 /// The least `COUNT` across distant zones, where each `SCAN` takes two round trips. Redis treats it as a hint too.
 const FAR_COUNT_MIN: u32 = 250;
 
-/// Matching takes the product of the lengths of pattern and key.
+/// Matching costs the pattern length times the key length.
 const PATTERN_BYTES_MAX: usize = 512;
 
 /// Under a rate limit, listing this many keys costs one request.
@@ -76,7 +77,7 @@ pub(super) async fn delete_all(database: &Database, keys: &[Key]) -> Result<usiz
     Ok(count)
 }
 
-/// Deletes all siblings that are there now.
+/// Deletes all current siblings.
 async fn delete_one(database: &Database, key: &Key) -> Result<usize, Error> {
     Ok(usize::from(database.call(key, &Operation::Delete.into()).await? == Reply::Integer(1)))
 }
@@ -164,7 +165,8 @@ async fn of_type(database: &Database, keys: &[Key], name: &str) -> Result<Vec<Ke
     Ok(found)
 }
 
-/// The next cursor, and about `count` keys. Keys of one cursor stay together, so none is left out or comes twice.
+/// The next cursor, and about `count` keys. Keys that share a cursor stay in one page, so none is skipped or
+/// repeated.
 async fn page(database: &Database, cursor: u64, count: u32) -> Result<(u64, Vec<Key>), Error> {
     let Some(bucket) = database.existing_bucket().await?.map(|bucket| bucket.id) else {
         return Ok((0, Vec::new()));
@@ -269,7 +271,7 @@ pub(super) fn pattern(word: &[u8]) -> Result<&[u8], Error> {
     }
 }
 
-/// The patterns of Redis, on bytes: `*`, `?`, `[a-c]`, `[^a]` and `\`. Only the last star is ever tried again.
+/// Redis glob matching on bytes: `*`, `?`, `[a-c]`, `[^a]` and `\`. Backtracks only to the last star.
 pub(super) fn matches(mut pattern: &[u8], mut text: &[u8]) -> bool {
     let mut star = None;
     loop {
@@ -288,7 +290,7 @@ pub(super) fn matches(mut pattern: &[u8], mut text: &[u8]) -> bool {
     }
 }
 
-/// The rest of a pattern whose first part matches a byte.
+/// Matches the pattern's first element against `byte`, and returns the rest of the pattern.
 fn one(pattern: &[u8], byte: u8) -> Option<&[u8]> {
     let (mut class, is_negated) = match pattern {
         [] => return None,

@@ -2,19 +2,19 @@
 //!
 //! | module | purpose |
 //! |---|---|
-//! | `connection` | moves the bytes of one client, within its limits |
+//! | `connection` | I/O, timeouts and limits for one client |
 //! | `decoder`, `inline`, `codec` | read commands and write replies |
-//! | `table` | lists the commands |
-//! | `session` | dispatches a command, and serves those about the connection |
-//! | `task` | runs a dispatched command, in one update with its neighbours if possible |
-//! | `transaction`, `check` | the queue of `MULTI`, and what keeps a command out of it |
+//! | `table` | the command table |
+//! | `session` | dispatch and connection commands |
+//! | `task` | runs a dispatched command, batched with its neighbours if possible |
+//! | `transaction`, `check` | the `MULTI` queue, and validation of queued commands |
 //! | `exec`, `watch` | run a transaction, key by key |
 //! | `call`, `route` | a command as operations on one key, and whether they need consensus |
 //! | `eval`, `scripts`, `lua`, `workers`, `optimistic` | scripts: their commands, storage, sandbox, threads and commit |
-//! | `server`, `info`, `diagnostics` | commands about the server |
+//! | `server`, `info`, `diagnostics` | server commands |
 //! | `accounting` | counts commands, and applies rate limits |
-//! | `strings`, `collections`, `expiry`, `keyspace` | commands about a `database` |
-//! | `contexts` | what a connection has seen, in buckets that keep siblings |
+//! | `strings`, `collections`, `expiry`, `keyspace` | data commands on a `database` |
+//! | `contexts` | per-connection causal contexts, for buckets that keep siblings |
 
 mod accounting;
 mod call;

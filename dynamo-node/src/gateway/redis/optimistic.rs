@@ -1,7 +1,8 @@
-//! Runs what the core cannot evaluate: reads a key, evaluates the steps here, and commits if the key is unchanged.
+//! Optimistic concurrency for steps that the core cannot evaluate: reads a key, evaluates them locally, and
+//! commits if the key is unchanged.
 //!
-//! One credential's jobs for the same key share one read and one commit, so its clients do not compete. After a lost commit
-//! the key is reserved, which holds back other writers until the next.
+//! One credential's jobs for the same key share one read and one commit, so its clients do not compete. After
+//! a commit conflict the key is reserved, which holds back other writers until the next commit.
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
@@ -32,8 +33,8 @@ use crate::gateway::memory::Charge;
 /// A job is not evaluated again after this time.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Without reservations, a node that has committed to a busy key pauses for a random time up to so many commits. The node
-/// nearest to the proposer would otherwise always win.
+/// Without reservations, a node that commits to a contended key pauses for a random time of up to this many
+/// commit latencies. Otherwise the node nearest to the proposer would always win.
 const PAUSE_COMMITS_MAX: f64 = 3.0;
 const PAUSE_MAX: Duration = Duration::from_millis(500);
 
@@ -60,7 +61,7 @@ struct Job {
     expected: Option<Version>,
     deadline: Instant,
     meter: Arc<Meter>,
-    /// Covers the replies.
+    /// Accounts for the replies' memory.
     held: Charge,
 }
 
@@ -241,7 +242,7 @@ async fn commit(
     result
 }
 
-/// Coordinators of release 0.3 ignore them.
+/// Whether key reservations are supported. Coordinators of release 0.3 ignore them.
 fn has_reservations(backend: &Backend) -> bool {
     backend.declared().is_ok_and(|declared| declared.state.has_write_order())
 }
@@ -260,7 +261,7 @@ async fn evaluate(
 }
 
 impl Job {
-    /// An error, or a step that meets a limit, leaves `shared` unchanged.
+    /// An error, or a step that hits a limit, leaves `shared` unchanged.
     fn evaluate(&self, worker: &mut Worker, shared: &mut Draft, version: Version) -> JobResult {
         if self.expected.is_some_and(|expected| expected != version || shared.is_changed()) {
             return Ok(None);

@@ -16,14 +16,14 @@ use super::database::Database;
 use super::transaction::abort_at_limit;
 use crate::gateway::backend::Bucket;
 
-/// What an update requires.
+/// The consistency that an update requires.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Mode {
     /// No majority, if the bucket and all operations allow that.
     Convergent,
     /// Like `Convergent`, and also for SET, DEL and GETEX.
     Plain,
-    /// Like `Convergent`, but a limit that one call meets aborts all of them.
+    /// Like `Convergent`, but all calls abort if one hits a limit.
     Transaction,
     /// A majority.
     Conditional,
@@ -87,7 +87,7 @@ impl Database {
         }
     }
 
-    /// Answers calls that do not write from one plain read.
+    /// Answers read-only calls from one plain read.
     pub(super) async fn read(&self, key: &Key, calls: &[Call]) -> Result<Vec<Outcome>, Error> {
         let got = self.look(key).await?;
         let (mut draft, mut outcomes) = (self.draft(got.as_ref())?, Vec::with_capacity(calls.len()));
@@ -160,7 +160,7 @@ impl Database {
             .zip(updated.results)
             .map(|(call, result)| call.reply(&self.name, key, result, updated.now_ms))
             .collect();
-        // A coordinator of release 0.3 writes the rest, and the replies then have to say so.
+        // A coordinator of release 0.3 applies the other operations, and the replies must reflect that.
         let is_aborted = aborts_at_limit && !updated.is_written && abort_at_limit(&mut outcomes);
         if let Some(context) = updated.context.filter(|_| is_seen && !is_aborted) {
             self.has_seen(key, context);
@@ -168,7 +168,7 @@ impl Database {
         Ok(updated.is_applied.then_some(outcomes))
     }
 
-    /// The result of a plain read, for calls to be applied to.
+    /// Builds a draft from the result of a plain read, to apply calls to.
     pub(super) fn draft(&self, got: Option<&Got>) -> Result<Draft, Failure> {
         let environment = self.backend.environment(self.bucket()?, self.backend.now_ms())?;
         Ok(Draft::new(got.map_or(Contents::Absent, |got| Contents::of(&got.siblings)), environment))

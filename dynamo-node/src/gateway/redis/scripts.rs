@@ -24,14 +24,15 @@ use crate::gateway::listing::Walk;
 /// The cache holds two generations of this size.
 const GENERATION_BYTES_MAX: usize = 4 << 20;
 
-/// Roughly what a cache entry takes besides the source.
+/// The approximate size of a cache entry, excluding the source.
 const ENTRY_BYTES: usize = 256;
 
-/// What one credential may store per origin, node and period. No quota of its own buckets covers the scripts.
+/// The storage allowance per credential, origin, node and period. The quotas of its own buckets do not cover
+/// scripts.
 const STORED_BYTES_MAX: usize = 1 << 20;
 const PERIOD: Duration = Duration::from_hours(1);
 
-/// The command that brought a script.
+/// The command that submitted a script.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Origin {
     Eval,
@@ -52,7 +53,7 @@ struct Stored {
     bytes: HashMap<(Credential, Origin), usize>,
 }
 
-/// What the scripts of all connections share.
+/// Script state shared by all connections.
 pub(in crate::gateway) struct Scripts {
     pub(super) queues: Queues,
     pub(super) workers: Workers,
@@ -76,7 +77,7 @@ impl Scripts {
         }
     }
 
-    /// Counts bytes against a credential's allowance, and says whether they are within it.
+    /// Charges `bytes` to a credential's allowance, and returns whether it is still within it.
     fn admit(&self, credential: Credential, origin: Origin, bytes: usize) -> bool {
         let mut stored = self.stored.lock().unwrap_or_else(PoisonError::into_inner);
         if stored.since.elapsed() >= PERIOD {

@@ -1,4 +1,4 @@
-//! What clients ask about the server when they connect.
+//! Server commands that clients send when they connect.
 
 use bytes::Bytes;
 
@@ -9,7 +9,7 @@ use super::table::Command;
 use crate::gateway::access::Access;
 use crate::gateway::backend::{Backend, now_ms};
 
-/// Clients choose their handshake by it.
+/// The version reported to clients, which use it to choose their handshake.
 pub(super) const REDIS_VERSION: &str = "7.2.0";
 
 pub(super) fn ping(words: &[Bytes]) -> Outcome {
@@ -60,7 +60,7 @@ pub(super) fn command(all: &[Command], words: &[Bytes]) -> Outcome {
         ("COUNT", []) => Ok(Reply::number(all.len())),
         ("LIST", []) => Ok(Reply::Array(all.iter().map(|command| Reply::text(command.name)).collect())),
         ("INFO", []) => Ok(Reply::Array(all.iter().map(describe).collect())),
-        // A description is far larger than the name that asks for it.
+        // Limits amplification: a description is far larger than its name.
         ("INFO", names) if names.len() > 1024 => Err(Error::new("COMMAND INFO takes at most 1024 names")),
         ("INFO", names) => {
             Ok(Reply::Array(names.iter().map(|name| named(name).map_or(Reply::Null, describe)).collect()))

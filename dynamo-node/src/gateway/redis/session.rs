@@ -30,12 +30,12 @@ pub(super) struct Session {
     pub(super) database: Arc<Database>,
     pub(super) is_resp3: bool,
     pub(super) is_closing: bool,
-    /// Commands that wait for their turn: the one that was read last, and an error that closes the connection.
+    /// Decoded commands awaiting admission: the last one read, and any error that closes the connection.
     pub(super) accepted: VecDeque<Request>,
     pub(super) transaction: Option<Transaction>,
-    /// What the rate limit decided for the open transaction, once it has a data command.
+    /// The rate limiter's decision for the open transaction, made at its first data command.
     pub(super) admission: Option<Result<(), Error>>,
-    /// Why the node cannot judge the credentials of the current command.
+    /// Set if the node could not confirm its metadata to check the current command's credentials.
     doubt: Option<Failure>,
     /// Whether the connection's certificate, if any, was checked against current metadata.
     is_verified: bool,
@@ -49,7 +49,7 @@ pub(super) struct Session {
 
 impl Session {
     pub(super) fn new(backend: Arc<Backend>, caller: Caller) -> Self {
-        // A certificate lets it in before its first command.
+        // A client certificate authenticates the connection before its first command.
         caller.is_admitted(&backend);
         let id = caller.meter.number;
         let database = Arc::new(Database::first(backend, caller.clone()));
@@ -79,7 +79,7 @@ impl Session {
         self.transaction.is_none() && (self.has_sent_command || self.opened.elapsed().as_secs() >= 1)
     }
 
-    /// Comes before `dispatch`. It waits only for new credentials, and no data command is running then.
+    /// Must be called before `dispatch`. It waits only for new credentials, when no data command is running.
     pub(super) async fn verify(&mut self, name: &[u8], arguments: &[Bytes]) {
         let secret = if name.eq_ignore_ascii_case(b"hello") {
             Hello::parse(arguments).ok().and_then(|hello| hello.secret)
@@ -135,7 +135,7 @@ impl Session {
         })
     }
 
-    /// Keeps the transaction that a refused command belongs to from writing, and returns the reply.
+    /// Aborts the transaction that a rejected command belongs to, and returns the reply.
     fn refuse(&mut self, name: &[u8], error: Error) -> Error {
         if name.eq_ignore_ascii_case(b"exec") && self.transaction.take().is_some() {
             return discarded(Some(&error));
@@ -187,7 +187,8 @@ impl Session {
         self.judge(&self.database.caller, "NOAUTH Authentication required.")
     }
 
-    /// Only a verdict on the credentials gets the `refusal`. A node that cannot check them gives a retryable error.
+    /// Returns `refusal` only for invalid credentials. A node that cannot check them returns a retryable
+    /// error.
     fn judge(&self, caller: &Caller, refusal: &str) -> Result<(), Error> {
         self.doubt.clone().map_or_else(|| caller.admit(&self.database.backend), Err).map_err(|failure| {
             match failure {
@@ -197,7 +198,7 @@ impl Session {
         })
     }
 
-    /// The token is the password. Any user name will do.
+    /// The password is the token. The user name is ignored.
     pub(super) fn auth(&mut self, words: &[Bytes]) -> Outcome {
         let ([secret] | [_, secret]) = words else { return Err(Error::syntax()) };
         let caller = self.connected.with_token(secret);

@@ -95,7 +95,7 @@ pub(super) async fn get_many(database: &Database, words: &[Bytes]) -> Outcome {
         });
         entries.extend(try_join_all(reads).await?);
     }
-    // Only now: after an error the client has seen none of them.
+    // Record the contexts last: after an error, the client has seen none of the values.
     for (key, entry) in keys.iter().zip(&entries) {
         entry.iter().for_each(|entry| database.has_seen(key, entry.context.clone()));
     }
@@ -103,7 +103,7 @@ pub(super) async fn get_many(database: &Database, words: &[Bytes]) -> Outcome {
 }
 
 pub(super) async fn set_many(database: &Database, words: &[Bytes]) -> Outcome {
-    // What can be refused is refused before anything is written. Of one key, the last value counts.
+    // Validate everything before writing anything. For a repeated key, the last value wins.
     let (max, mut pairs) = (database.bucket_to_write().await?.value_bytes_max, BTreeMap::new());
     for pair @ [_, value] in words.as_chunks().0 {
         if value.len() as u64 > max {

@@ -1,4 +1,4 @@
-//! Every command that is served, and the reason for each that is not.
+//! The supported commands, and the reasons why others are unsupported.
 
 use std::sync::Arc;
 
@@ -21,10 +21,10 @@ use crate::gateway::memory::Claim;
 /// One command, with the numbers that `COMMAND` reports.
 pub(super) struct Command {
     pub(super) name: &'static str,
-    /// How many words it has with its name; negative: at least so many.
+    /// The argument count, including the command name. A negative value is a minimum.
     pub(super) arity: isize,
     pub(super) access: Access,
-    /// 0: it has no key; 1: one; -1: every `step`th argument is one.
+    /// 0 for no key, 1 for a single key, or -1 if every `step`th argument is a key.
     pub(super) last_key: i8,
     pub(super) step: usize,
     pub(super) run: Run,
@@ -47,7 +47,7 @@ impl Command {
         matches!(self.run, Run::Keys(_, _, Combine::Sets(Algebra::IntersectionSize(_))))
     }
 
-    /// What it does to each of its keys, and how their replies become one.
+    /// The call for each key, and how to combine their replies.
     pub(super) fn calls(&self, arguments: &[Bytes]) -> Result<(Vec<(Key, Call)>, Combine), Error> {
         let (chunks, parse, combine) = match self.run {
             Run::Key(parse) => (arguments.chunks(usize::MAX), parse, Combine::Last),
@@ -80,13 +80,13 @@ impl Command {
     }
 }
 
-/// How a command is answered. Each gets the arguments without the name.
+/// A command's handler. It receives the arguments without the command name.
 pub(super) enum Run {
     Session(fn(&mut Session, &[Bytes]) -> Outcome),
     Database(Start),
     /// One operation on one key.
     Key(Parse),
-    /// On several keys: how it runs by itself, and how transactions and scripts split it.
+    /// A multi-key command: its standalone handler, and how transactions and scripts split it by key.
     Keys(Start, Parse, Combine),
     /// EVAL or a variant. Its key is known only when it runs.
     Script,
@@ -240,7 +240,7 @@ pub(super) static COMMANDS: &[Command] = &[
     session("command", -1, |_, words| server::command(COMMANDS, words)),
 ];
 
-/// Commands of Redis that are not served, with why and what to do instead.
+/// Unsupported Redis commands, with the reason and an alternative.
 const REFUSED: &[(&str, &str)] = &[
     (
         "MSETNX RENAME RENAMENX COPY MOVE SWAPDB BITOP",
@@ -277,7 +277,7 @@ pub(super) fn known_name(name: &[u8]) -> Option<&'static str> {
         .find(|known| known.as_bytes().eq_ignore_ascii_case(name))
 }
 
-/// The command of that name, if it takes so many arguments.
+/// Looks up a command and checks its arity.
 pub(super) fn find(name: &[u8], arguments: usize) -> Result<&'static Command, Error> {
     let Some(command) = COMMANDS.iter().find(|command| command.name.as_bytes().eq_ignore_ascii_case(name))
     else {

@@ -18,7 +18,7 @@ use super::watch::{Target, Watch, across_keys, is_written_since};
 use super::{decoder, eval};
 use crate::gateway::memory::{Charge, Exhausted, Pool};
 
-/// Roughly what the plan takes for each key of a command.
+/// The approximate memory of the plan for each key of a command.
 const STEP_BYTES: usize = 512;
 
 pub(super) struct Transaction {
@@ -28,7 +28,7 @@ pub(super) struct Transaction {
     watch: Watch,
     /// The only key, where the transaction has to be atomic.
     target: Option<Target>,
-    /// Covers all queued commands.
+    /// Accounts for the memory of all queued commands.
     charge: Charge,
     begun: Instant,
     /// The reply to `EXEC`, once it is known to fail.
@@ -95,7 +95,7 @@ impl Transaction {
         self.charge.set(0);
     }
 
-    /// A transaction that is left open may not keep memory that others wait for.
+    /// Aborts a transaction that was left open if other connections are waiting for its memory.
     pub(super) fn check_memory(&mut self, pool: &Pool) {
         if pool.evicts(self.charge.bytes(), self.begun) {
             self.abort(Some(&Exhausted::Busy.into()));
@@ -129,8 +129,8 @@ impl Transaction {
     }
 }
 
-/// If one of a key's commands met a limit, fails all of them and returns true. Redis would have run that command, so no
-/// application expects the others to be applied without it.
+/// If one of a key's commands hit a limit, fails all of them and returns true. Redis would have run that
+/// command, so no application expects the others to be applied without it.
 pub(super) fn abort_at_limit(outcomes: &mut [Outcome]) -> bool {
     let mut errors = outcomes.iter().filter_map(|outcome| outcome.as_ref().err());
     let Some(Error(limit)) = errors.find(|error| error.is_limit()) else { return false };

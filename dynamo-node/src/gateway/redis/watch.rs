@@ -16,14 +16,14 @@ pub(super) enum Watch {
     #[default]
     Nothing,
     Key(Target, Version, Vec<ClockEntry>),
-    /// The connection has read another version since, be it newer or stale.
+    /// The connection has since read a different version, newer or stale.
     Changed,
     /// The client may have sent its transaction before reading this error.
     Failed(Error),
 }
 
 impl Watch {
-    /// Takes note of a read on this connection.
+    /// Records a read on this connection.
     pub(super) fn observe(&mut self, number: usize, key: &Key, version: impl FnOnce() -> Version) {
         if matches!(self, Self::Key(target, watched, _) if (target.0, &target.1) == (number, key) && *watched != version())
         {

@@ -13,13 +13,13 @@ use tokio::time::timeout;
 use super::codec::Error;
 use crate::gateway::backend::TIMEOUT;
 
-/// Scripts that run at once. Each has its own memory limit.
+/// The maximum number of concurrent scripts. Each has its own memory limit.
 const WORKERS: usize = 4;
 
 /// A running script cannot be suspended, so one credential never gets the last worker.
 const WORKERS_PER_CREDENTIAL: usize = WORKERS - 1;
 
-/// A series of scripts lets others go first after this time.
+/// A batch of scripts yields its worker after this long.
 const TIME_SLICE: Duration = Duration::from_millis(100);
 
 pub(super) struct Workers {
@@ -35,7 +35,7 @@ struct Share {
     turn: Semaphore,
 }
 
-/// The right to run Lua. The thread owns it, because it runs on if its caller is dropped.
+/// A permit to run Lua. The thread owns it, because the thread keeps running if its caller is dropped.
 pub(super) struct Worker {
     permit: Option<OwnedSemaphorePermit>,
     _allowed: Option<OwnedSemaphorePermit>,

@@ -1,4 +1,4 @@
-//! What a read returns for a counter, a set or a map. A missing key is zero or empty.
+//! The response body for reads of counters, sets and maps. A missing key is zero or empty.
 
 use std::collections::BTreeMap;
 
@@ -33,7 +33,7 @@ enum Content {
     },
     Map {
         fields: Map<String, Value>,
-        /// JSON has only text for the names in an object, so the other fields are pairs.
+        /// JSON object keys must be text, so fields with binary names are sent as pairs.
         #[serde(skip_serializing_if = "Vec::is_empty")]
         binary_fields: Vec<[Value; 2]>,
     },
@@ -64,7 +64,7 @@ impl Document {
     }
 }
 
-/// Fails if the key is not of the kind. Without a kind it must be bytes, which have no document.
+/// Fails if the key is not of type `kind`. With `None`, it must hold bytes, which have no document.
 pub(in crate::gateway::http) fn document(
     call: &Call,
     kind: Option<Kind>,
@@ -91,7 +91,7 @@ pub(in crate::gateway::http) fn line(call: &Call, got: &Got) -> Result<Value, Pr
     ))
 }
 
-/// As for an increment, "+1" and "01" are text.
+/// Parses a counter. As for an increment, "+1" and "01" are not integers.
 fn sum(value: &key::Value) -> Result<i128, OperationError> {
     str::from_utf8(value.as_bytes())
         .ok()

@@ -12,7 +12,7 @@ use shared::wire::update::Operation;
 use super::Kind;
 use crate::gateway::http::form::{JsonBytes, of_bytes};
 
-/// A full collection fits, although JSON takes up to six bytes for one.
+/// Fits a full collection, even though JSON escaping expands a byte to up to six.
 pub(super) const BODY_BYTES_MAX: u64 = 8 * COLLECTION_BYTES_MAX;
 
 /// Short entries take many times their size once parsed. A collection that grew by merging can still be emptied at once.
@@ -74,7 +74,7 @@ fn operations(kind: Kind, text: &[u8]) -> Result<Vec<Operation>, String> {
     Ok(operations.into_iter().flatten().collect())
 }
 
-/// Serde would also take an array for a struct, field by field.
+/// Requires a JSON object, because serde would also accept an array for a struct.
 fn object<T: DeserializeOwned>(text: &[u8]) -> Result<T, String> {
     if !text.trim_ascii_start().starts_with(b"{") {
         return Err("the body is not a JSON object".to_owned());
@@ -82,7 +82,7 @@ fn object<T: DeserializeOwned>(text: &[u8]) -> Result<T, String> {
     serde_json::from_slice(text).map_err(|error| error.to_string())
 }
 
-/// Additions and removals, where there are any.
+/// Additions and removals, each `None` if empty.
 type Changes<T> = (Option<Vec<T>>, Option<Vec<Value>>);
 
 /// The body must have one of the two lists, and no name in both.

@@ -30,7 +30,7 @@ pub(super) fn scan(words: &[Bytes], operation: Operation) -> Result<Call, Error>
 }
 
 impl View {
-    /// A call whose result is shown this way.
+    /// A call whose result is formatted with this view.
     pub(super) fn of(self, operation: Operation) -> Call {
         Call { operation, format: Format::Collection(self) }
     }

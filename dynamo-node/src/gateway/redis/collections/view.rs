@@ -10,16 +10,16 @@ use crate::gateway::redis::keyspace::matches;
 /// The limit of a reply that can repeat entries. A short command could otherwise fill the node's memory.
 const REPEATED_BYTES_MAX: usize = 4 << 20;
 
-/// What a command shows of a result.
+/// How a command formats its result.
 #[derive(Debug, Clone)]
 pub(in crate::gateway::redis) enum View {
-    /// Nothing but OK.
+    /// Always OK.
     Ok,
     /// The members, as a set.
     Set,
     /// The fields with their values, as a map.
     Map,
-    /// The members, flags or values, as an array. Of fields, the names.
+    /// The members, flags, values or field names, as an array.
     Array,
     /// The first element of that array, or nil.
     First,
@@ -27,11 +27,11 @@ pub(in crate::gateway::redis) enum View {
     Values,
     /// Whether the one field that was asked for exists.
     Exists,
-    /// The length of its value.
+    /// The length of the requested field's value.
     Length,
     /// A random member or field, or nil.
     Random,
-    /// So many random ones. A negative count allows repeats.
+    /// `count` random members or fields. A negative count allows repeats.
     Sample { count: i64, with_values: bool },
     /// A final page with the entries that match this pattern.
     Scan(Bytes),

@@ -60,7 +60,7 @@ pub(super) fn to_reply(value: &Value, budget: &Budget) -> mlua::Result<Reply> {
     Copied(0, budget).reply(value, 0)
 }
 
-/// The bytes taken out of the interpreter, and the budget for the time that takes.
+/// The number of bytes copied out of the interpreter, and the budget that limits the time spent.
 struct Copied<'a>(usize, &'a Budget);
 
 impl Copied<'_> {

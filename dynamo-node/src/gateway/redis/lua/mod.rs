@@ -33,7 +33,7 @@ const GC_PAUSE: i32 = 125;
 /// The deepest nesting of JSON arrays and objects.
 const JSON_DEPTH_MAX: usize = 128;
 
-/// The budget is checked after so many instructions. One of them can copy megabytes.
+/// The number of instructions between budget checks. A single one can copy megabytes.
 const HOOK_INTERVAL: u32 = 100;
 
 /// The cost of a caught error, which can hold memory outside the interpreter.
@@ -123,7 +123,7 @@ fn compile(source: &[u8], libraries: StdLib) -> Result<(Lua, Function), Error> {
     compiled.map_err(|error| Error::new(format_args!("Error compiling script: {}", message(&error))))
 }
 
-/// Compiled once, which would otherwise take longer than a typical script.
+/// Loads the prelude from cached bytecode, since compiling it takes longer than a typical script.
 fn prelude(lua: &Lua) -> mlua::Result<Function> {
     static COMPILED: OnceLock<Vec<u8>> = OnceLock::new();
     lua.gc_stop();
@@ -136,7 +136,7 @@ fn prelude(lua: &Lua) -> mlua::Result<Function> {
     Ok(prelude)
 }
 
-/// What the prelude builds on.
+/// The native functions that the prelude uses.
 fn natives(lua: &Lua, budget: &Rc<Budget>) -> mlua::Result<Table> {
     let natives = lua.create_table()?;
     macro_rules! define {
@@ -173,7 +173,7 @@ fn caught(lua: &Lua, budget: &Budget, error: Value) -> mlua::Result<Value> {
     Ok(error)
 }
 
-/// Without the traceback.
+/// The error message without its traceback.
 fn message(error: &mlua::Error) -> String {
     match error {
         mlua::Error::CallbackError { cause, .. } => message(cause),

@@ -52,7 +52,7 @@ struct Matcher<'a> {
 }
 
 impl Matcher<'_> {
-    /// Where a match that starts `at` ends.
+    /// Returns the end of a match that starts at `at`.
     fn matches(&mut self, mut at: usize, mut pattern: &[u8], depth: usize) -> Result<Option<usize>> {
         loop {
             self.budget.spend(1)?;
@@ -161,7 +161,7 @@ impl Matcher<'_> {
         self.budget.spend(length.unwrap_or(inner.len())).map(|()| length.map(|length| at + length + 2))
     }
 
-    /// Splits off what matches one byte: a literal, a class or a set.
+    /// Splits off one single-byte pattern item: a literal, a class or a set.
     fn split_item<'p>(&self, pattern: &'p [u8]) -> Result<(&'p [u8], &'p [u8])> {
         let after = |at: usize| at + 1 + usize::from(pattern.get(at) == Some(&b'%'));
         let mut end = after(0);

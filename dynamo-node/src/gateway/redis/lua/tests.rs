@@ -76,7 +76,7 @@ fn eval_with(source: &str, argument: impl Into<Bytes>) -> Outcome {
     run(source.as_bytes(), &[], &[argument.into()], &mut |_, _| Ok(Ok(Reply::Null)))
 }
 
-/// No sequence of these is valid for cjson alone.
+/// No sequence of these is accepted by cjson but rejected by a strict parser.
 const JSON_PARTS: &[&str] = &[
     "[",
     "]",
