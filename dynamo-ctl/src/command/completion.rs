@@ -83,7 +83,7 @@ fn zsh_folder(data: &Path) -> PathBuf {
     data.join("zsh/site-functions")
 }
 
-/// What a shell has to be told by hand.
+/// The manual setup steps for each shell.
 fn what_is_left(places: &Places) -> Vec<String> {
     let data = places.data.display();
     let zsh = zsh_folder(&places.data);

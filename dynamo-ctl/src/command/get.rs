@@ -115,7 +115,7 @@ impl Get {
         }
     }
 
-    /// Every sibling, or the one that was chosen.
+    /// Prints every sibling, or only the one selected by --sibling.
     fn show_document(&self, output: &mut Output, found: Found) -> Result<Exit, Stop> {
         let mut document = found.document();
         let is_in_conflict = document.items.len() > 1;
@@ -174,12 +174,12 @@ fn save_version(path: &Path, version: Version) -> Result<(), Problem> {
     std::fs::write(path, format!("{version}\n")).map_err(|error| Problem::file("write", path, &error))
 }
 
-/// Whether nobody has to choose between two siblings.
+/// Whether two siblings have identical values. Tombstones never match.
 fn is_same(one: &Sibling, other: &Sibling) -> bool {
     one.value.is_some() && one.value == other.value
 }
 
-/// That a key has no value.
+/// The error for a key that has no value.
 pub(crate) fn not_found(key: &Key, bucket: &Name) -> Problem {
     Problem::new(
         Exit::NotFound,
@@ -188,7 +188,7 @@ pub(crate) fn not_found(key: &Key, bucket: &Name) -> Problem {
     )
 }
 
-/// What to do about siblings.
+/// The hint for a key with siblings.
 const RESOLVE: &str = "compare them with `dynamo-ctl conflict show`, or merge them with `conflict resolve`";
 
 fn conflict(siblings: usize) -> Problem {
@@ -202,7 +202,7 @@ fn binary() -> Problem {
         .try_this("redirect the output, use -o json, or pass --raw to print it anyway")
 }
 
-/// The sibling of this number, counted from 1.
+/// Looks up a sibling by its one-based number.
 pub(crate) fn chosen(got: &Got, number: usize) -> Result<&Sibling, Problem> {
     let found = number.checked_sub(1).and_then(|place| got.siblings.get(place));
     found.ok_or_else(|| {
@@ -212,7 +212,7 @@ pub(crate) fn chosen(got: &Got, number: usize) -> Result<&Sibling, Problem> {
     })
 }
 
-/// What a get found, for programs.
+/// Machine-readable result of `get`.
 #[derive(Debug, Serialize)]
 struct Found {
     bucket: Name,
@@ -227,15 +227,14 @@ struct Found {
     items: Vec<SiblingRow>,
 }
 
-/// One sibling, for people and programs.
 #[derive(Debug, Serialize)]
 struct SiblingRow {
     sibling: usize,
-    /// Null for a deletion, a set or a map.
+    /// Null for a tombstone, a set or a map.
     value: Option<JsonBytes>,
     deleted: bool,
     value_bytes: usize,
-    /// Null for a typed key, which many writes have made.
+    /// Null for a typed key, whose value results from many writes.
     dot: Option<EntryForm>,
     written: String,
     written_ms: u64,
@@ -353,7 +352,7 @@ mod tests {
         Got { context: Context::new("seen").unwrap(), siblings, clock, replicas: 2 }
     }
 
-    /// What is printed, and how it ends.
+    /// Returns the command's standard output and result.
     fn shown(
         arguments: &str,
         format: Option<Format>,

@@ -1,4 +1,4 @@
-//! `keys`: the keys of a bucket, in the order of the ring.
+//! `keys`: lists the keys of a bucket in token order.
 
 use dynamo_client::KeyStream;
 use dynamo_client::keys::ScanOptions;
@@ -39,7 +39,7 @@ pub(super) struct Keys {
     null: bool,
 }
 
-/// One key, for programs. There may be a million of them: what is written of it is made when it is written.
+/// One key. It is encoded only when printed, because a listing may hold millions.
 #[derive(Debug)]
 struct KeyRow {
     key: Key,
@@ -74,14 +74,14 @@ impl Item for KeyRow {
     }
 }
 
-/// The whole of a listing, for programs.
+/// The header of a machine-readable listing.
 #[derive(Debug, Serialize)]
 struct Listing {
     bucket: String,
     partitions_missing: u64,
 }
 
-/// Partitions that could not be listed: how many, and what the first one said.
+/// The number of partitions that could not be listed, and the first error.
 #[derive(Debug, Default)]
 struct Missing {
     count: u64,
@@ -129,7 +129,7 @@ impl Verb for Keys {
 }
 
 impl Keys {
-    /// Prints keys as they come, and says how to go on where --limit has ended it.
+    /// Prints keys as they arrive, and how to continue if --limit was reached.
     async fn pass_on(
         &self,
         stream: &mut KeyStream,
@@ -155,7 +155,8 @@ impl Keys {
         Ok(())
     }
 
-    /// Says how to go on after the last key. Whether there are more is not known: to find one may take all of the ring.
+    /// Notes how to continue after the last key. It does not check for more keys, which could take a scan of
+    /// the whole ring.
     fn say_more(&self, output: &mut Output, last: Option<&Key>) {
         if let Some(last) = last {
             let go_on = going_on(&self.place.key_encoding.encode(last.as_bytes()));
@@ -163,7 +164,7 @@ impl Keys {
         }
     }
 
-    /// Prints keys once all of them have come. Where they are sorted, those count that are then the first.
+    /// Collects the keys, then prints them. --limit applies after sorting.
     async fn collect(
         &self,
         stream: &mut KeyStream,
@@ -190,14 +191,14 @@ impl Keys {
         }
         let head = Listing { bucket: self.place.bucket.to_string(), partitions_missing: missing.count };
         output.list("keys", head, items)?;
-        // From a place in another order nobody can go on.
+        // --after can resume only a list in token order.
         if is_limited && !is_sorted {
             self.say_more(output, last.as_ref());
         }
         Ok(())
     }
 
-    /// The next key; what could not be listed is remembered. Before it waits, what was printed so far is sent on.
+    /// Returns the next key, recording failed partitions in `missing`. Flushes the output before blocking.
     async fn next(
         &self,
         stream: &mut KeyStream,
@@ -231,7 +232,7 @@ impl Keys {
 impl Missing {
     fn note(&mut self, missing: &dynamo_client::PartitionMissing) {
         self.count += 1;
-        // A node that was asked names the partition itself.
+        // An error from a node already names the partition.
         let error = missing.error.to_string();
         let told = if error.starts_with("partition ") { error } else { missing.to_string() };
         self.first.get_or_insert(told);

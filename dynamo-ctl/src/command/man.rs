@@ -78,7 +78,7 @@ fn write(app: &mut App, dir: &Path, pages: &[Page]) -> Result<Exit, Stop> {
     Ok(Exit::Ok)
 }
 
-/// What `man` has to be told by hand: it looks beside the folders of programs that the path names.
+/// Advice to set `MANPATH`, unless `man` finds the pages by itself next to a directory in `PATH`.
 fn what_is_left(places: &Places, folder: &Path) -> Vec<String> {
     let beside = places.data.parent().map(|parent| parent.join("bin"));
     let path = std::env::var_os("PATH").unwrap_or_default();

@@ -51,7 +51,7 @@ impl Verb for Metrics {
             sleep(BETWEEN_LOOKS).await;
             match judge(app).await {
                 Ok(new) => drop(text.send_replace(new)),
-                // The age of the last verdict raises an alert.
+                // Keep serving the previous result; its stale timestamp raises an alert.
                 Err(Stop::Problem(problem)) => app.output.problem(&problem),
                 Err(stop) => return Err(stop),
             }
@@ -70,7 +70,7 @@ async fn judge(app: &mut App) -> Result<String, Stop> {
     // The profile's name is known even when no node answers.
     let (cluster, _) = app.profile()?;
     let mut series: BTreeMap<String, usize> = BTreeMap::new();
-    // What a lost zone replaces is exported as its symptoms, so that only the zone raises an alert.
+    // Export the findings under a lost zone as symptoms, so that only the zone raises an alert.
     let active = findings.iter().filter(|finding| !finding.is_past());
     for (index, Diagnosis { code, node, severity, is_symptom, .. }) in
         active.flat_map(|finding| finding.with_parts().enumerate())

@@ -15,7 +15,7 @@ use shared::wire::control::{Query, Report};
 use crate::prelude::*;
 use crate::text::{KeyEncoding, is_fit_for_a_terminal, preview};
 
-/// As much of a key as a note has room for.
+/// Maximum length of a key preview in a note.
 const KEY_TOLD_MAX: usize = 80;
 
 /// The bucket and the key encoding.
@@ -30,14 +30,15 @@ pub(super) struct Place {
 }
 
 impl Place {
-    /// The key that an argument stands for.
+    /// Decodes a key argument.
     pub(super) fn key(&self, argument: &OsString) -> Result<Key, Problem> {
         self.key_encoding.key(argument).map_err(|wrong| Problem::usage("invalid key").because(wrong))
     }
 }
 
-/// Prints keys, each with a newline or a NUL after it. A terminal is not shown what it would obey; whoever reads a pipe is not
-/// given a key that they would take for two others, and perhaps delete.
+/// Prints keys, each terminated by a newline or NUL. On a terminal, control characters are escaped. In a
+/// pipe, a key that contains the terminator is skipped, because the consumer would see two other keys and
+/// might delete them.
 #[derive(Debug)]
 pub(super) struct KeyLines {
     encoding: KeyEncoding,
@@ -46,12 +47,12 @@ pub(super) struct KeyLines {
 }
 
 impl KeyLines {
-    /// Keys are written in this encoding, with NULs after them or newlines.
+    /// `null` selects NUL instead of newline as the terminator.
     pub(super) fn new(encoding: KeyEncoding, null: bool) -> Self {
         Self { encoding, null, left_out: 0 }
     }
 
-    /// Prints a key that is written in this encoding, or says that it is left out.
+    /// Prints an already encoded key, or notes that it was skipped.
     pub(super) fn print(&mut self, output: &mut Output, written: &[u8]) -> std::io::Result<()> {
         let end = if self.null { b'\0' } else { b'\n' };
         let is_utf8 = self.encoding == KeyEncoding::Utf8;
@@ -74,7 +75,7 @@ impl KeyLines {
         if self.null { "NUL" } else { "newline" }
     }
 
-    /// Whether every key was printed.
+    /// Fails if any key was skipped.
     pub(super) fn end(&self) -> Result<(), Problem> {
         if self.left_out == 0 {
             return Ok(());
@@ -98,13 +99,14 @@ fn were(number: u64, what: &str) -> String {
     format!("{} {}", count(number, what), if number == 1 { "was" } else { "were" })
 }
 
-/// How a list goes on after this key, to be pasted: whoever may write a key must not have a command run by it.
+/// The flags that continue a listing after this key. They are shell-quoted, so that pasting them cannot run a
+/// command embedded in the key.
 pub(super) fn going_on(written: &[u8]) -> String {
     let text = std::str::from_utf8(written).ok().filter(|text| !text.contains(char::is_control));
     if let Some(text) = text {
         return format!("--after {}", quoted(text));
     }
-    // Only keys that are written as they are can be anything else than text.
+    // Only the `utf8` encoding can yield unprintable output, so these are the key's raw bytes.
     format!("--key-encoding hex --after {}", String::from_utf8_lossy(&KeyEncoding::Hex.encode(written)))
 }
 
@@ -120,7 +122,7 @@ pub(super) struct Strictness {
 }
 
 impl Strictness {
-    /// What was asked for; `None`: what the bucket says.
+    /// Whether a strict quorum was requested; `None` uses the bucket's setting.
     pub(super) fn wanted(&self) -> Option<bool> {
         (self.strict || self.sloppy).then_some(self.strict)
     }
@@ -156,14 +158,14 @@ pub(super) struct WriteArgs {
     pub durability: Option<Durability>,
 }
 
-/// There is no such bucket; which ones look like it.
+/// The error for an unknown bucket, with similar names as suggestions.
 pub(super) fn unknown_bucket(map: &ClusterMap, bucket: &Name) -> Problem {
     let near = dynamo_client::near::near(bucket.as_str(), map.buckets.values().map(|bucket| &bucket.name));
     let known = map.buckets.values().map(|bucket| bucket.name.clone()).collect();
     ClientError::UnknownBucket { name: bucket.clone(), near, known }.into()
 }
 
-/// Where a key lies.
+/// A key's position on the ring, and its owners.
 #[derive(Debug, Serialize)]
 pub(crate) struct KeyLocation {
     bucket: Name,
@@ -174,7 +176,7 @@ pub(crate) struct KeyLocation {
 }
 
 impl KeyLocation {
-    /// Where the client's map says that it lies.
+    /// Locates a key in the client's cluster map.
     pub(crate) fn of(client: &Client, bucket: &Name, key: &Key) -> Result<Self, Problem> {
         let map = client.map();
         let Some((id, _)) = map.bucket_named(bucket) else {
@@ -191,18 +193,17 @@ impl KeyLocation {
         })
     }
 
-    /// Who owns it.
     pub(crate) fn owners(&self) -> &[String] {
         &self.owners
     }
 
-    /// The same for people.
+    /// Formats the partition and its owners.
     pub(crate) fn line(&self) -> String {
         format!("partition {} on {}", self.partition, self.owners.join(", "))
     }
 }
 
-/// The bucket of that name, and its id.
+/// Looks up a bucket and its id by name.
 pub(super) fn known<'a>(map: &'a ClusterMap, name: &Name) -> Result<(BucketId, &'a Bucket), Problem> {
     map.bucket_named(name).ok_or_else(|| unknown_bucket(map, name))
 }
@@ -230,7 +231,7 @@ mod tests {
     use super::*;
     use crate::output::tests::captured;
 
-    /// What is printed of a key, and how it ends.
+    /// Returns the output and exit status of printing one key.
     fn printed(encoding: KeyEncoding, null: bool, is_terminal: bool, key: &[u8]) -> (String, u8) {
         let (mut output, out, err) = captured(None, is_terminal);
         let mut lines = KeyLines::new(encoding, null);

@@ -153,19 +153,20 @@ pub(super) async fn write_if(
     )
 }
 
-/// After how long a value hides that is to hide then; zero: never, even if the bucket has it otherwise.
+/// Converts an expiry time to a TTL. `None` becomes zero, which means no expiry regardless of the bucket's
+/// default.
 pub(crate) fn time_to_live(expires_ms: Option<u64>, now_ms: u64) -> Duration {
-    // What should have hidden by now hides at once.
+    // A time in the past becomes 1 ms, because zero would never expire.
     let left = |expires_ms: u64| Duration::from_millis(expires_ms.saturating_sub(now_ms).max(1));
     expires_ms.map_or(Duration::ZERO, left)
 }
 
-/// The later of two moments to hide at; `None`: never.
+/// The later of two expiry times, where `None` means never.
 pub(crate) fn later(one: Option<u64>, other: Option<u64>) -> Option<u64> {
     one.zip(other).map(|(one, other)| one.max(other))
 }
 
-/// What a write would do.
+/// Machine-readable output of --dry-run.
 #[derive(Debug, Serialize)]
 struct WouldWrite {
     verb: &'static str,
@@ -174,7 +175,7 @@ struct WouldWrite {
     whereabouts: KeyLocation,
 }
 
-/// Says what a write would do.
+/// Prints the dry run of a put or delete.
 pub(crate) fn would_write(
     output: &mut Output,
     verb: &'static str,
@@ -188,10 +189,10 @@ pub(crate) fn would_write(
     Ok(Exit::Ok)
 }
 
-/// What to do about siblings.
+/// The hint for a key with siblings.
 const RESOLVE: &str = "merge siblings with `dynamo-ctl conflict resolve`";
 
-/// What a write did.
+/// Machine-readable result of a put or delete.
 #[derive(Debug, Serialize)]
 pub(crate) struct Done {
     verb: &'static str,
@@ -226,7 +227,8 @@ impl Done {
         }
     }
 
-    /// Says what was done, and writes what replaces this value into a file, if there is such a thing.
+    /// Reports the write, and saves its context for --context-out. If the write returned no context, clears
+    /// that file and fails.
     pub(crate) fn tell_and_keep(
         self,
         output: &mut Output,
@@ -252,7 +254,7 @@ impl Done {
             .try_this("run `dynamo-ctl get KEY --all --context-out FILE` to read them and save their context")
     }
 
-    /// Half of what a key may have is the time to do something about it: at the limit, writes are refused.
+    /// Warns from half the sibling limit, which leaves time to act before writes are rejected.
     fn warn_of_many(&self, output: &mut Output) {
         let (siblings, max) = (self.siblings, self.siblings_max);
         if siblings.saturating_mul(2) >= max {

@@ -52,7 +52,7 @@ pub(super) struct SlowLog {
 
 #[derive(Debug, Serialize)]
 struct Head {
-    /// The lowest of the nodes.
+    /// The lowest threshold of any node.
     threshold_us: u64,
     left_out: usize,
     silent: Vec<Name>,
@@ -132,7 +132,7 @@ impl SlowLog {
         loop {
             output.stream(rows, &mut layout)?;
             tokio::time::sleep(POLL_INTERVAL).await;
-            // The last known members will do while none responds.
+            // If no node responds, keep using the last known members.
             _ = members.refresh().await;
             let pages = self.read(&members, &mut cursors).await?;
             for (node, problem) in pages.failures.iter().filter(|(node, _)| !silent.contains(node)) {
@@ -152,7 +152,7 @@ struct SlowRow {
     who: Who,
     operation: String,
     bucket: Option<Name>,
-    /// Its first 128 bytes; null for a scan.
+    /// The first 128 bytes of the key; null for a scan.
     key: Option<JsonBytes>,
     key_bytes: u32,
     value_bytes: u64,

@@ -102,7 +102,7 @@ impl Verb for Status {
     }
 }
 
-/// The cluster as a whole.
+/// The cluster-wide summary.
 #[derive(Debug, Serialize)]
 struct StatusHead {
     cluster: String,
@@ -115,11 +115,11 @@ struct StatusHead {
     state_version: u64,
     health: &'static str,
     findings: Vec<String>,
-    /// What somebody should look at some day, though nothing is amiss for those who read and write.
+    /// Findings that need attention eventually, but do not affect reads or writes.
     notices: Vec<String>,
-    /// The operation under way.
+    /// The running operation.
     operation: Option<OperationForm>,
-    /// Changes that wait to be committed.
+    /// Changes awaiting `plan commit`.
     staged: Vec<String>,
     /// Rebuilds, hinted handoff, transfers and repairs.
     background: Vec<Activity>,
@@ -143,7 +143,6 @@ const HEALTHY: &str = "healthy";
 const DEGRADED: &str = "degraded";
 const UNAVAILABLE: &str = "unavailable";
 
-/// One node.
 #[derive(Debug, Serialize)]
 struct StatusRow {
     code: String,
@@ -153,21 +152,21 @@ struct StatusRow {
     zone: String,
     /// Thousandths of all partitions.
     owned_permille: u64,
-    /// The same as its weight would have it, or, while the ring changes, as it is to be in the end.
+    /// The ideal share by weight, or the final share during a ring change.
     target_permille: u64,
     partitions_owned: u64,
-    /// Unknown where the node does not answer.
+    /// Absent if the node did not respond.
     #[serde(flatten)]
     told: Option<NodeReport>,
-    /// Why it is down.
+    /// Why the node is down.
     error: Option<String>,
 }
 
-/// What a node that answers says of itself.
+/// A node's self-reported status.
 #[derive(Debug, Serialize)]
 struct NodeReport {
     records: u64,
-    /// Bytes of its records, without their keys.
+    /// The size of its records, excluding keys.
     stored_bytes: u64,
     hints: u64,
     conflicts: u64,
@@ -179,13 +178,13 @@ struct NodeReport {
     disk_used_bytes: u64,
     disk_free_bytes: u64,
     refuses_writes: Option<String>,
-    /// Records that were set aside.
+    /// The number of quarantined records.
     quarantined: u64,
-    /// Whether it leaves its work to others, so that it can be stopped.
+    /// Whether the node is shedding traffic so that it can be stopped.
     draining: bool,
-    /// Whether nothing is under way there any more.
+    /// Whether the drain is complete.
     drained: bool,
-    /// What of the deleted waits to be gone from every owner.
+    /// The state of tombstone collection.
     reaping: ReapingForm,
 }
 
@@ -213,7 +212,7 @@ impl NodeReport {
     }
 }
 
-/// Whether a finding means that a member does not do its part.
+/// Whether a finding makes the cluster degraded.
 fn degrades(finding: &Diagnosis) -> bool {
     use Check::{
         AllDown, CutOff, Down, EmptyMember, NoQuorum, OldState, Refill, Refuses, ShortQuorum, Twin,
@@ -304,7 +303,7 @@ fn document(survey: &Survey, view: &ClusterView) -> Document<StatusHead, StatusR
     Document { kind: "status", head, lines, items }
 }
 
-/// Where a member stands, as declared.
+/// The status letter for a membership state.
 fn letter(status: Standing) -> char {
     match status {
         Standing::Joining => 'J',

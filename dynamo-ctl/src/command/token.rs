@@ -69,7 +69,7 @@ struct TokenIssue {
 struct Changed<'a> {
     name: &'a Name,
     dry_run: bool,
-    /// Null unless one was issued.
+    /// Null unless a token was issued.
     secret: Option<&'a str>,
 }
 
@@ -110,7 +110,7 @@ impl Verb for TokenIssue {
             vec![line.clone()],
             &line,
         )?;
-        // After the secret is printed, which a failure here must not lose.
+        // Set the rate only after printing the secret, so that a failure here cannot lose it.
         if let Some(rate) = rate.filter(|_| !dry_run) {
             rate.apply(app, &members, name).await.inspect_err(|_| {
                 app.output.note(&format!(
@@ -134,8 +134,8 @@ impl TokenIssue {
         command(app, members, &Command::IssueToken((hash, grant, options))).await
     }
 
-    /// Checks that the buckets exist. That of a Redis database appears with its first write, which needs the token, so it is
-    /// created here as the gateway would.
+    /// Checks that the buckets exist. A Redis database's bucket normally appears on its first write, which
+    /// needs the token, so it is created here as the gateway would.
     async fn prepare_buckets(&self, app: &mut App, members: &Members) -> Result<(), Stop> {
         let map = members.map().await?;
         let missing: Vec<_> = self.bucket.iter().filter(|name| map.bucket_named(name).is_none()).collect();
@@ -144,7 +144,7 @@ impl TokenIssue {
         if let Some(name) = missing.iter().find(|name| !is_database(name)) {
             return Err(unknown_bucket(&map, name).into());
         }
-        // The cluster will refuse a name that is taken, and then nothing may have changed.
+        // The cluster will reject a duplicate token name, and that failure must leave no new buckets behind.
         if missing.is_empty() || tokens(members).await?.iter().any(|token| token.grant.name == self.token) {
             return Ok(());
         }
@@ -215,7 +215,7 @@ impl Verb for TokenList {
 #[derive(Debug, Serialize)]
 struct TokenRow {
     name: Name,
-    /// Empty: all.
+    /// Empty means all buckets.
     buckets: Vec<Name>,
     read_only: bool,
     issued: String,

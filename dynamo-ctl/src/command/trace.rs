@@ -221,7 +221,7 @@ impl Trace {
         GetOptions { r: self.r, strict: self.strictness.wanted(), timeout: Some(app.timeout()) }
     }
 
-    /// Writes, unless it is only to be said where.
+    /// Runs a traced put. Returns `None` for a dry run.
     async fn write(
         &self,
         app: &mut App,
@@ -316,18 +316,18 @@ impl Trace {
     }
 }
 
-/// The request as a whole, for programs.
+/// Machine-readable summary of the request.
 #[derive(Debug, Serialize)]
 struct TraceHead {
     request: &'static str,
     #[serde(flatten)]
     whereabouts: KeyLocation,
     coordinator: String,
-    /// The owners by the coordinator's own state.
+    /// The owners according to the coordinator's metadata.
     owners_asked: Vec<String>,
     /// R, W or the majority.
     needed: u8,
-    /// Null: it never stood.
+    /// The time to reach the quorum; null if it was not reached.
     quorum_us: Option<u64>,
     took_us: u64,
     verdict: Verdict,

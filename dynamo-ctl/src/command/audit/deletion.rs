@@ -8,7 +8,7 @@ use crate::prelude::*;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Comes before the first delete. A failure only warns, because deleting has to work on full disks.
+/// Call this before the first delete. A failure only warns, because deleting has to work on full disks.
 pub(in crate::command) async fn record_deletion(
     app: &mut App,
     bucket: &Name,
@@ -26,7 +26,7 @@ pub(in crate::command) async fn record_deletion(
 async fn send(app: &mut App, query: &Query) -> Result<bool, Stop> {
     let members = Members::find(app).await?;
     let addresses: Vec<String> = members.order().iter().map(ToString::to_string).collect();
-    // The entry names the certificate that deletes.
+    // Use the client certificate, so that the entry names the identity that does the deletes.
     let observer = app.observer_as(Plane::Client, &addresses).await?.with_timeout(TIMEOUT);
     for &address in members.order() {
         if observer.query(address, query).await.is_ok() {

@@ -8,10 +8,10 @@ use crate::output::{Cell, Column, Item, cell, or_dash};
 use crate::text::{preview, variant_name};
 use crate::units::moment;
 
-/// Of a damaged line, so much is shown.
+/// Maximum length of the preview of a corrupt line.
 const DAMAGED_CHARACTERS_MAX: usize = 60;
 
-/// One line. Every field is always there.
+/// One audit entry. All fields are always serialized.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub(super) struct AuditRow {
     pub(super) node: String,

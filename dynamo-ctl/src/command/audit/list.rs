@@ -7,7 +7,7 @@ use super::read::{self, Audit, AuditLog, Summary};
 use crate::prelude::*;
 use crate::units::since;
 
-/// How many lines are shown unless --limit says otherwise.
+/// The default of --limit.
 const LINES: usize = 50;
 
 /// List administrative changes, mass deletions and refused requests.
@@ -46,10 +46,9 @@ pub(super) struct AuditList {
     verify: bool,
 }
 
-/// What belongs to all of it.
 #[derive(Debug, Serialize)]
 struct AuditHead {
-    /// Whether every chain that was read holds; not said where nobody asked.
+    /// Whether every hash chain that was read is intact; null without --verify.
     holds: Option<bool>,
     nodes: Vec<Summary>,
     left_out: usize,
@@ -109,7 +108,7 @@ impl AuditList {
         let words = audits.iter().filter_map(|audit| self.words(audit)).collect();
         let mut items: Vec<AuditRow> = audits.into_iter().flat_map(|audit| self.lines(audit)).collect();
         items.retain(|line| self.is_wanted(line));
-        // A damaged line has lost its time: it stays where it stands, behind the line before it.
+        // A corrupt line has inherited its predecessor's timestamp, so the stable sort keeps it in place.
         items.sort_by_key(|line| line.at_ms);
         let left_out = if self.limit == 0 { 0 } else { items.len().saturating_sub(self.limit) };
         items.drain(..left_out);
@@ -133,7 +132,8 @@ impl AuditList {
         shown
     }
 
-    /// Whether a line is one of those that were asked for. A damaged one could be any.
+    /// Whether a line matches the filters. A corrupt line is filtered only by time, since its content is
+    /// unknown.
     fn is_wanted(&self, line: &AuditRow) -> bool {
         let has = |text: Option<&str>, part: &Option<String>| {
             let part = part.as_ref().map(|part| part.to_lowercase());
@@ -145,7 +145,7 @@ impl AuditList {
         is_late_enough && (is_damaged || (is_of_them && (!self.refused || line.event == "refused")))
     }
 
-    /// What people should know of one node.
+    /// The read error or verification result to print for one node, if any.
     fn words(&self, audit: &Audit) -> Option<String> {
         let name = &audit.node;
         match &audit.read {
@@ -167,7 +167,7 @@ mod tests {
     use super::*;
     use crate::output::Item;
 
-    /// A node's audit of such events, at seconds that are given.
+    /// Builds a node's audit log from `(second, event)` pairs.
     fn audit(node: &str, events: &[(u64, &str)]) -> Audit {
         let mut chain = Chain::default();
         let mut whole = AuditLog::default();

@@ -14,26 +14,26 @@ use crate::members::not_done_by;
 use crate::pages::Pages;
 use crate::prelude::*;
 
-/// Lines that are asked for at once.
+/// Lines per request.
 const PAGE_LINES: u32 = 1000;
 
-/// The audit of one node, or why it cannot be read.
+/// One node's audit log, or the error from reading it.
 pub(super) struct Audit {
     pub(super) node: String,
     pub(super) address: SocketAddr,
     pub(super) read: Result<AuditLog, Problem>,
 }
 
-/// All that a node has.
+/// A node's complete audit log and the state of its hash chain.
 #[derive(Default)]
 pub(super) struct AuditLog {
-    /// Each line, and what stands in it; `None`: it is damaged.
+    /// Each raw line with its parsed entry, which is `None` if the line is corrupt.
     pub(super) lines: Vec<(AuditLine, Option<AuditEntry<Value>>)>,
     pub(super) chain: Chain,
     pub(super) breaks: Vec<String>,
 }
 
-/// What was found of one node, for programs.
+/// Machine-readable summary of one node's log.
 #[derive(Debug, Serialize)]
 pub(super) struct Summary {
     node: String,
@@ -41,7 +41,7 @@ pub(super) struct Summary {
     lines: usize,
     first: Option<u64>,
     last: Option<u64>,
-    /// Of the last line: who keeps it elsewhere sees later whether the end was cut off.
+    /// Saving this hash elsewhere makes it possible to detect later truncation.
     last_hash: Option<String>,
     breaks: Vec<String>,
     error: Option<String>,
@@ -65,7 +65,8 @@ impl Audit {
     }
 }
 
-/// The audits of every member, and of the profile's other nodes; or only of the node of that name or id. By name.
+/// Reads the logs of all members and of the profile's other nodes, sorted by node name. `only` selects one
+/// node by name or id.
 pub(super) async fn all(observer: &Observer, only: Option<&Name>) -> Result<Vec<Audit>, Stop> {
     let mut nodes = nodes(observer).await?;
     if let Some(only) = only.map(Name::as_str) {
@@ -80,7 +81,7 @@ pub(super) async fn all(observer: &Observer, only: Option<&Name>) -> Result<Vec<
     Ok(audits)
 }
 
-/// Whom to ask, and what they are called, with their ids: one that does not answer, by its address.
+/// The nodes to query, with their names and ids. An unresponsive non-member is named by its address.
 async fn nodes(observer: &Observer) -> Result<BTreeMap<SocketAddr, (String, Option<NodeId>)>, Stop> {
     let members = match observer.find_map().await {
         Ok(map) => map.members,
@@ -125,7 +126,7 @@ async fn whole(observer: &Observer, address: SocketAddr) -> Result<AuditLog, Cli
 async fn page(observer: &Observer, address: SocketAddr, after: u64) -> Result<Vec<AuditLine>, ClientError> {
     match observer.ask(address, Look::Audit { after, limit: PAGE_LINES }).await? {
         Seen::Audit(lines) => Ok(lines),
-        // Another answer to this question cannot be; to take it for an empty one does no harm.
+        // Nodes send no other response to this request; treating one as an empty page is harmless.
         _ => Ok(Vec::new()),
     }
 }

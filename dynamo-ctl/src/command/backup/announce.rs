@@ -12,7 +12,7 @@ use crate::prelude::*;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Tells every member, so that the record outlives any one of them. It cannot fail the backup.
+/// Notifies every member, so that the record survives the loss of any one. Errors do not fail the backup.
 pub(super) async fn announce(app: &mut App, members: &Members, manifest: &Manifest) {
     let mut record = BackupRecord::default();
     record.began_ms = manifest.began_ms;

@@ -19,7 +19,7 @@ use super::source::Source;
 use super::throttle::Throttle;
 use crate::prelude::*;
 
-/// The most buckets in one pass, and in all passes at a time. Each may have a file open.
+/// Maximum buckets per pass, and across all concurrent passes. Each bucket may have a file open.
 const BUCKETS_MAX: usize = 48;
 const FILES_MAX: usize = 384;
 
@@ -35,7 +35,8 @@ pub(super) struct Task<'a> {
 /// The result of a [`Task`].
 #[derive(Default)]
 pub(super) struct Copied {
-    /// By bucket id, each with the bytes that it added to the folder. That of a deleted bucket is incomplete.
+    /// Slices by bucket id, each with the bytes that it added to the directory. A deleted bucket's slice is
+    /// incomplete.
     pub(super) slices: HashMap<String, (Slice, u64)>,
     pub(super) roots: Roots,
 }

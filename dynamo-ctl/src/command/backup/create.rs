@@ -25,7 +25,8 @@ const SLICES: u32 = 64;
 /// A slice waits for digests, records, and digests again. Across distant zones all three take as long, and overlap.
 const STAGES: usize = 3;
 
-/// An interrupted backup that has rested for longer is begun anew: its first slices would be too old.
+/// An interrupted backup that has been idle for longer starts over, because its first slices would be too
+/// stale.
 const RESUME_WITHIN_MS: u64 = 6 * 3_600_000;
 
 /// Take an online backup.
@@ -200,7 +201,7 @@ fn append(manifest: &mut Manifest, mut copied: Copied) {
     manifest.roots.extend(copied.roots);
 }
 
-/// The backup that was interrupted, if it can go on; else a new one.
+/// Returns the manifest of the interrupted backup if it is resumable, or else a new one.
 fn begin(
     folder: &Folder,
     map: &ClusterMap,

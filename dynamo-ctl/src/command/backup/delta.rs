@@ -13,7 +13,7 @@ use crate::dump::line::{self, RecordOut};
 use crate::dump::sibling::SiblingOut;
 use crate::prelude::*;
 
-/// A slice is written whole again when it has so many layers, or when its changes outweigh its first.
+/// A slice is rewritten in full once it has this many layers, or once its deltas outweigh its base layer.
 const LAYERS_MAX: usize = 32;
 
 /// The partitions of a slice that have the same Merkle root as in the last backup.
@@ -48,7 +48,8 @@ impl Delta {
         }
     }
 
-    /// Builds on the last backup's slice if that is worthwhile. A damaged one is an error, and changes nothing.
+    /// Builds on the last backup's slice if that is worthwhile. Fails without side effects if that slice is
+    /// corrupt.
     pub(super) fn build_on(
         &mut self,
         folder: &Folder,
@@ -89,7 +90,7 @@ impl Delta {
         Ok(())
     }
 
-    /// Saves a key unless the base has it like that. Returns the size of its line.
+    /// Saves a key unless the base has an identical record. Returns the size of its line.
     pub(super) fn add(&mut self, key: &Key, got: &Got) -> io::Result<u64> {
         if got.siblings.iter().all(|sibling| sibling.value.is_none()) {
             return Ok(0);
@@ -107,7 +108,7 @@ impl Delta {
         Ok(line.len() as u64)
     }
 
-    /// The finished slice, and how many bytes it has added to the folder.
+    /// Returns the finished slice and the bytes that it added to the directory.
     pub(super) fn finish(mut self) -> io::Result<(Slice, u64)> {
         self.known.keys().try_for_each(|key| self.layer.write_gone(key))?;
         let layer = self.layer.finish()?;

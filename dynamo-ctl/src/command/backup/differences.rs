@@ -1,4 +1,5 @@
-//! Compares the settings in a backup with those of a cluster, and words the differences as command-line flags.
+//! Compares the settings in a backup with those of a cluster, and expresses the differences as command-line
+//! flags.
 
 use std::fmt::Display;
 
@@ -24,7 +25,7 @@ impl Guarantee {
         }
     }
 
-    /// The difference in words, and the command that removes it, if there is one.
+    /// Returns a description of the difference, and the command that removes it, if there is one.
     pub(super) fn compare(self, saved: Self, name: &Name) -> (String, Option<String>) {
         let set = |flags| format!("dynamo-ctl bucket set {name} {flags}");
         let command = match (self, saved) {
@@ -63,7 +64,7 @@ pub(super) fn cluster_flags(n: u8, current: ClusterSettings, saved: ClusterSetti
     changed(&flags(current), flags(saved))
 }
 
-/// The same for `bucket set`, apart from the [`Guarantee`].
+/// The flags of `bucket set` that apply the saved settings, apart from the [`Guarantee`].
 pub(super) fn bucket_flags(current: (&Bucket, Quota), saved: (&Bucket, Quota)) -> Option<String> {
     let flags = |(bucket, quota): (&Bucket, Quota)| {
         [

@@ -39,7 +39,7 @@ pub(super) type KeyLine = (Key, Vec<u8>);
 /// By partition, the Merkle root that its saved keys correspond to; `None` if that is not certain.
 pub(super) type Roots = BTreeMap<u32, Option<String>>;
 
-/// One backup.
+/// Describes one backup.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Manifest {
     pub(super) format: u32,
@@ -48,7 +48,7 @@ pub(super) struct Manifest {
     pub(super) scope: Scope,
     pub(super) began_ms: u64,
     pub(super) ended_ms: u64,
-    /// The size of the layers that it wrote.
+    /// Total size of the layers that this backup wrote.
     pub(super) added_bytes: u64,
     pub(super) settings: ClusterSettings,
     pub(super) buckets: Vec<SavedBucket>,
@@ -56,13 +56,13 @@ pub(super) struct Manifest {
     pub(super) roots: Roots,
 }
 
-/// What a backup is of. Backups of one scope are a series.
+/// The data that a backup covers. Backups with the same scope form a series.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Scope {
-    /// The line of the cluster's states: a cluster that is founded anew has another.
+    /// Identifies the cluster's metadata history. Bootstrapping the cluster again changes it.
     pub(super) lineage: String,
     pub(super) node: Option<Name>,
-    /// Empty: all.
+    /// Empty means all buckets.
     pub(super) buckets: BTreeSet<Name>,
 }
 
@@ -78,12 +78,12 @@ pub(super) struct SavedBucket {
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Slice {
     pub(super) keys: u64,
-    /// The oldest first.
+    /// Oldest first.
     pub(super) layers: Vec<Layer>,
     /// No saved value expires before this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) expires_ms: Option<u64>,
-    /// Whether it may have a set or a map.
+    /// Whether the slice may contain a set or a map.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) has_collections: bool,
 }
@@ -116,7 +116,7 @@ fn damaged(path: &Path, why: impl std::fmt::Display) -> Problem {
         )
 }
 
-/// The folder. While it is open to write, no other command writes.
+/// A backup directory. Opening it for writing locks out other writers.
 pub(super) struct Folder {
     path: PathBuf,
     _lock: Option<File>,
@@ -135,7 +135,7 @@ impl Folder {
         Ok(Self { path: path.to_owned(), _lock: None })
     }
 
-    /// Makes it if it is missing, for its owner alone.
+    /// Opens and locks the directory, creating it with owner-only permissions if it is missing.
     pub(super) fn open_to_write(path: &Path, locking: &Locking) -> Result<Self, Problem> {
         let made = ["backups", "layers"]
             .iter()
@@ -144,7 +144,7 @@ impl Folder {
         Ok(Self { path: path.to_owned(), _lock: locking.lock(path)? })
     }
 
-    /// The names of the files in one of its folders.
+    /// Lists the file names in a subdirectory.
     pub(super) fn names(&self, below: &str) -> Result<BTreeSet<String>, Problem> {
         let path = self.path.join(below);
         let names = fs::read_dir(&path).and_then(|entries| {
@@ -153,7 +153,7 @@ impl Folder {
         names.map_err(|error| Problem::file("read", &path, &error))
     }
 
-    /// The oldest first.
+    /// Lists the backup ids, oldest first.
     pub(super) fn ids(&self) -> Result<Vec<String>, Problem> {
         let names = self.names("backups")?;
         Ok(names
@@ -164,7 +164,7 @@ impl Folder {
             .collect())
     }
 
-    /// The newest id that begins so.
+    /// Finds the newest backup id with the given prefix.
     pub(super) fn find(&self, start: Option<&str>) -> Result<String, Problem> {
         self.ids()?.into_iter().rfind(|id| id.starts_with(start.unwrap_or_default())).ok_or_else(|| {
             let error = format!("{} has no backup {}", self.path.display(), start.unwrap_or("yet"));
@@ -182,7 +182,7 @@ impl Folder {
         read_manifest(&self.path.join("unfinished.json")).ok()
     }
 
-    /// Notes how far a backup is, after the layers that it names are safe.
+    /// Checkpoints or commits a manifest, after syncing the layers that it references.
     pub(super) fn save(&self, manifest: &Manifest, is_finished: bool) -> Result<(), Problem> {
         let save = || {
             sync_directory(&self.path.join("layers"))?;
@@ -256,9 +256,11 @@ impl Folder {
         }
     }
 
-    /// The newest line of each key of a slice, without its end, and what is wrong with the slice's newest damaged layer.
+    /// Returns the newest line of each key in a slice, without the newline, and the error of the newest
+    /// corrupt layer, if any.
     ///
-    /// Only layers above that one are read: it may have replaced or deleted any key of those below.
+    /// Only layers newer than a corrupt one are read, because it may have replaced or deleted any key in the
+    /// older ones.
     pub(super) fn records(
         &self,
         slice: &Slice,
@@ -312,7 +314,7 @@ fn read_manifest(path: &Path) -> Result<Manifest, Problem> {
     serde_json::from_value(value).map_err(|error| damaged(path, error))
 }
 
-/// Hashes what passes through it.
+/// A writer that hashes the bytes written through it.
 struct Hashed<W>(W, blake3::Hasher);
 
 impl<W: Write> Hashed<W> {

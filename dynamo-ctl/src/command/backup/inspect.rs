@@ -12,13 +12,13 @@ use crate::prelude::*;
 pub(super) struct BackupRow {
     id: String,
     cluster: String,
-    /// Null: the whole ring.
+    /// Null if the backup covers the whole ring.
     node: Option<Name>,
     buckets: Vec<Name>,
     began_ms: u64,
     ended_ms: u64,
     keys: u64,
-    /// All layers that it needs, and those that it wrote itself.
+    /// Size of all layers that the backup references; `added_bytes` counts only those that it wrote.
     bytes: u64,
     added_bytes: u64,
     state: &'static str,
@@ -61,7 +61,7 @@ impl Item for BackupRow {
     ];
 }
 
-/// Prints a row for each backup, and fails if one is damaged. With `verifies`, each layer is read once.
+/// Prints a row for each backup, and fails if one is corrupt. With `verifies`, each layer is read once.
 fn report(app: &mut App, folder: &Folder, ids: Vec<String>, verifies: bool) -> Result<Exit, Stop> {
     let (mut checked, mut problems, mut items) = (BTreeMap::new(), Vec::new(), Vec::new());
     for id in ids {
@@ -180,7 +180,7 @@ impl Verb for BackupCat {
                         writeln!(out, "{line}")?;
                     }
                 }
-                // Ctrl-C gets its turn.
+                // Yield so that Ctrl-C is handled.
                 tokio::task::yield_now().await;
             }
             out.flush()?;

@@ -15,7 +15,7 @@ use crate::command::import::policy::{Absent, Fate, Policy};
 use crate::dump::line::{self, Line};
 use crate::prelude::*;
 
-/// A bucket is abandoned after so many failures that are not caused by the keys, such as timeouts.
+/// A bucket is abandoned after this many failures that are not specific to a key, such as timeouts.
 const OUTAGES_MAX: u64 = 100;
 
 /// Further failed keys of a bucket are named only with --verbose.
@@ -28,7 +28,7 @@ pub(super) struct Job<'a> {
     pub(super) destination: Destination<'a>,
     pub(super) how: ImportOptions,
     pub(super) row: RestoreRow,
-    /// Why it was abandoned. Its remaining keys count as failed.
+    /// Why the bucket was abandoned. Its remaining keys count as failed.
     pub(super) problem: Option<Problem>,
     outages: u64,
 }
@@ -39,7 +39,7 @@ impl<'a> Job<'a> {
         Self { destination, how, row, problem: None, outages: 0 }
     }
 
-    /// Without --deleted or --overwrite, a restore into the cluster that the backup is of only compares.
+    /// Without --deleted or --overwrite, a restore into the original cluster only compares.
     pub(super) fn only_compares(&self) -> bool {
         self.how.absent == Absent::Left && self.how.policy != Policy::Update
     }
@@ -165,7 +165,7 @@ impl Loader<'_> {
     }
 }
 
-/// The error of a failed reset.
+/// Adds a warning that limits may still be lifted to the error of a failed reset.
 pub(super) fn still_lifted(stop: Stop) -> Stop {
     let Stop::Problem(problem) = stop else { return stop };
     let error = format!("limits may still be lifted: {}", problem.error);

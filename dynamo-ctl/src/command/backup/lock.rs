@@ -4,7 +4,7 @@ use std::fs::{File, TryLockError};
 
 use crate::prelude::*;
 
-// The option of the commands that write to a folder of backups.
+// Shared by the commands that write to a backup directory.
 #[derive(Debug, Args)]
 pub(super) struct Locking {
     /// Do not lock DIR, for file systems without locks. Make sure that no other create or prune runs on it.
@@ -13,7 +13,7 @@ pub(super) struct Locking {
 }
 
 impl Locking {
-    /// Keeps other writers out of the folder until the file is dropped.
+    /// Locks the directory against other writers until the returned file is dropped.
     pub(super) fn lock(&self, folder: &Path) -> Result<Option<File>, Problem> {
         if self.no_lock {
             return Ok(None);

@@ -1,4 +1,4 @@
-//! `backup prune`: removes the backups that no rule keeps, and the layers that none needs.
+//! `backup prune`: removes backups outside the retention policy, and unreferenced layers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -51,7 +51,7 @@ struct Rules {
 }
 
 impl Rules {
-    /// Which moments of a series stay.
+    /// Returns the start times of the backups to retain from one series.
     fn kept(&self, series: &BTreeSet<u64>) -> BTreeSet<u64> {
         const DAY_MS: u64 = 86_400_000;
         let last_of_each = |most: Option<usize>, period: fn(u64) -> String| {
@@ -86,7 +86,7 @@ impl Verb for BackupPrune {
         let stays =
             |backup: &&Manifest| kept.get(&backup.scope).is_some_and(|kept| kept.contains(&backup.began_ms));
         let (staying, going): (Vec<_>, Vec<_>) = all.iter().partition(stays);
-        // The files are chosen before the question, so that whatever arrives later stays.
+        // Select the files before prompting, so that files that arrive in the meantime are kept.
         let unfinished = folder.unfinished();
         let files = unused(folder.names("layers")?, staying.iter().copied().chain(&unfinished));
         let unlisted = unused(files.clone(), going.iter().copied());
@@ -113,7 +113,7 @@ impl Verb for BackupPrune {
             needed.iter().try_for_each(|layer| folder.check(layer))?;
             let question = format!("remove {what}, and keep {}?", count(staying.len() as u64, "backup"));
             agreed(&mut app.output, self.yes || is_idle, &question).await?;
-            // A program that copies into the folder does not take the lock.
+            // External tools that copy into the directory do not take the lock.
             if folder.ids()? != ids {
                 let problem = Problem::new(
                     Exit::Conflict,
@@ -124,7 +124,7 @@ impl Verb for BackupPrune {
                     .try_this("retry when no other process is writing to the directory")
                     .into());
             }
-            // Manifests first: whatever is listed stays whole.
+            // Remove manifests first, so that an interruption leaves every listed backup intact.
             going.iter().try_for_each(|backup| folder.remove(&format!("backups/{}.json", backup.id)))?;
             folder.sync().map_err(|error| folder.unwritten(&error))?;
             files.iter().try_for_each(|name| folder.remove(&format!("layers/{name}")))?;

@@ -74,7 +74,7 @@ struct RestoreHead {
     dry_run: bool,
 }
 
-/// What became of the keys of a bucket.
+/// Key counts of one bucket, by outcome.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct RestoreRow {
     pub(super) bucket: String,
@@ -84,7 +84,7 @@ pub(super) struct RestoreRow {
     pub(super) changed_since: u64,
     pub(super) expired: u64,
     pub(super) failed: u64,
-    /// Keys in damaged files.
+    /// Keys in corrupt files.
     pub(super) unreadable: u64,
 }
 
@@ -210,7 +210,8 @@ impl Restore {
         let weakened =
             jobs.iter().filter(|job| !job.only_compares()).filter_map(|Job { destination, .. }| {
                 let (current, saved) = destination.guarantees()?;
-                // The operator has changed this very bucket, or named another one, which then refuses keys with siblings.
+                // The weaker guarantee is deliberate if the operator changed the original bucket, or chose
+                // another one, which then rejects keys with siblings.
                 let is_chosen = destination.id()?.to_string() == destination.saved.id
                     || (saved == Guarantee::Siblings
                         && *destination.name() != destination.saved.settings.name);
@@ -260,7 +261,8 @@ impl Restore {
             && destination
                 .guarantees()
                 .is_some_and(|(current, saved)| current == Guarantee::Siblings && saved != current);
-        // A deletion is purged after a while. On the cluster that had the key, its absence is the only trace.
+        // Tombstones are eventually purged, so on the original cluster a missing key is the only trace of a
+        // delete.
         let absent = match (self.deleted, is_origin && !is_renamed) {
             (true, _) => Absent::Written,
             (false, true) => Absent::Left,

@@ -8,7 +8,7 @@ use crate::prelude::*;
 pub(super) struct Reader<'a> {
     folder: Folder,
     selection: &'a Selection,
-    /// The damaged slices of the current bucket, each with the number of its keys that were not read.
+    /// The corrupt slices of the current bucket, each with its number of unread keys.
     damage: Vec<(Problem, u64)>,
     found_in_bucket: u64,
     found: u64,
@@ -29,7 +29,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The selected keys of a slice with their lines, as far as they are intact.
+    /// Returns the selected keys and their lines from the intact layers of a slice.
     pub(super) fn records(&mut self, slice: &Slice) -> impl Iterator<Item = Result<KeyLine, Problem>> {
         let (records, damage) = self.folder.records(slice);
         let is_damaged = damage.is_some();
@@ -45,7 +45,8 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// Reports the damage in the bucket just read. Returns how many keys were unreadable, unless none of them was wanted.
+    /// Reports corruption in the bucket just read. Returns the number of unreadable keys, or 0 if every key
+    /// named by --key was found.
     pub(super) fn end_bucket(&mut self, bucket: &Name, output: &mut Output) -> u64 {
         let (found, damage) = (std::mem::take(&mut self.found_in_bucket), std::mem::take(&mut self.damage));
         self.found += found;
@@ -66,7 +67,7 @@ impl<'a> Reader<'a> {
         unreadable
     }
 
-    /// Fails if the damage may concern selected keys, or if keys were named and none was found.
+    /// Fails if corruption may affect selected keys, or if keys were named and none was found.
     pub(super) fn finish(&self) -> Result<(), Problem> {
         if self.is_damaged {
             let exit = if self.found > 0 { Exit::Partly } else { Exit::Other };

@@ -6,7 +6,7 @@ use std::os::unix::ffi::OsStrExt;
 use super::folder::{Folder, Manifest};
 use crate::prelude::*;
 
-// Which backup, and what of it.
+// Selects a backup and a subset of its keys.
 #[derive(Debug, Args)]
 pub(super) struct Selection {
     /// The backup directory.
@@ -28,7 +28,7 @@ pub(super) struct Selection {
 }
 
 impl Selection {
-    /// The folder, and the manifest with only the buckets that are wanted.
+    /// Opens the directory and the chosen manifest, restricted to the selected bucket.
     pub(super) fn open(&self, output: &mut Output) -> Result<(Folder, Manifest), Problem> {
         let folder = Folder::open(&self.folder)?;
         let mut manifest = self.choose(&folder, output)?;

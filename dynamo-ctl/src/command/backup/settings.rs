@@ -53,9 +53,9 @@ pub(super) struct Destination<'a> {
     members: &'a Members,
     client: &'a Client,
     pub(super) saved: &'a SavedBucket,
-    /// The backup's settings, as far as this cluster allows them.
+    /// The backup's settings, clamped to this cluster's limits.
     wanted: Bucket,
-    /// Its options in the cluster, as last seen.
+    /// The bucket's last known options in the cluster.
     options: BucketOptions,
     cluster_value_bytes_max: u64,
     /// The limits before this run tried to lift them, and the value limit that it asked for.
@@ -104,12 +104,12 @@ impl<'a> Destination<'a> {
         self.client.map().bucket_named(self.name()).map(|(_, bucket)| bucket.clone())
     }
 
-    /// Takes its options from those of all buckets.
+    /// Picks this bucket's options from those of all buckets.
     pub(super) fn observe(&mut self, options: &BTreeMap<BucketId, BucketOptions>) {
         self.options = self.id().and_then(|id| options.get(&id).copied()).unwrap_or_default();
     }
 
-    /// Its guarantee in the cluster and in the backup, if it exists.
+    /// The bucket's current and saved guarantees; `None` if it does not exist.
     pub(super) fn guarantees(&self) -> Option<(Guarantee, Guarantee)> {
         Some((Guarantee::of(&self.current()?, self.options), Guarantee::of(&self.wanted, self.saved.options)))
     }
@@ -157,7 +157,8 @@ impl<'a> Destination<'a> {
         }
     }
 
-    /// Lifts what would refuse these siblings. If that fails, so does their key, but others can still be restored.
+    /// Lifts the limits that would reject these siblings. If lifting fails, this key fails, but others can
+    /// still be restored.
     pub(super) async fn admit(&mut self, app: &mut App, cluster: &mut ValueLimit<'_>, siblings: &[Wanted]) {
         for lifted in [self.lift_quota(app).await, self.lift_limits(app, cluster, siblings).await] {
             if let Err(Stop::Problem(problem)) = lifted {
@@ -220,7 +221,7 @@ impl<'a> Destination<'a> {
         if self.has_tried_to_lift_quota {
             let was_lifted = self.options.quota == lifted_quota();
             self.observe(&self.members.bucket_options().await?);
-            // The node that answered may not have heard of the change yet.
+            // The responding node may not have applied the change yet.
             if was_lifted && self.options.quota == self.saved.options.quota {
                 self.options.quota = lifted_quota();
             }

@@ -24,7 +24,7 @@ pub(super) fn read_quorum(map: &ClusterMap, bucket: &Bucket) -> u8 {
     bucket.r.unwrap_or(map.quorum.r()).max(map.quorum.n() / 2 + 1)
 }
 
-/// The cluster.
+/// The cluster that is being backed up.
 pub(super) struct Source<'a> {
     pub(super) client: &'a Client,
     /// The map at the start of the backup.
@@ -41,7 +41,7 @@ impl Source<'_> {
             *partitions.first()?,
             *partitions.last()?,
         );
-        // A number would go stale if the replication factor changed during the backup.
+        // A fixed R would go stale if the replication factor changed during the backup.
         scan.majority = true;
         self.drop_deleted(&mut scan);
         (!scan.buckets.is_empty()).then_some(scan)
@@ -97,7 +97,8 @@ impl Pages<'_> {
             };
             let exit = Exit::of(&error);
             if exit == Exit::NotFound {
-                // A bucket was deleted, or that node has not heard of it yet. If this fails, so does the next attempt.
+                // A bucket was deleted, or the node does not know it yet. If the refresh fails, so does the
+                // next attempt.
                 _ = client.refresh().await;
             }
             let is_transient = matches!(

@@ -8,7 +8,7 @@ use crate::dump::window::Window;
 use crate::prelude::*;
 use crate::progress::{Display, Mode};
 
-// Their common options.
+// Options shared by backups, restores and bulk deletes.
 #[derive(Debug, Args)]
 pub(crate) struct Limits {
     /// Maximum keys per second, such as 500/s.
@@ -59,7 +59,7 @@ impl Throttle {
         }
     }
 
-    /// Counts keys of so many bytes in all. The returned future waits if that was too fast.
+    /// Records progress. The returned future sleeps for as long as the rate limits require.
     pub(crate) fn count(
         &mut self,
         keys: u64,

@@ -18,7 +18,8 @@ pub(super) struct ValueLimit<'a> {
     pub(super) normal: u64,
     /// The limit that this run or an interrupted one has set, or tried to.
     lifted: Option<u64>,
-    /// A limit below both the backup's and the default was chosen for this cluster.
+    /// False if the limit is below both the backup's and the default, which means that an operator chose it
+    /// for this cluster.
     may_lift: bool,
 }
 
@@ -40,7 +41,7 @@ impl<'a> ValueLimit<'a> {
         }
     }
 
-    /// Makes the cluster accept a value of this size. If that fails, so does its key.
+    /// Lifts the limit if a value of this size needs it. If lifting fails, writing that key fails.
     pub(super) async fn admit(&mut self, app: &mut App, bytes: u64) {
         let wanted = bytes.clamp(LIFTED, VALUE_BYTES_MAX as u64);
         if !self.may_lift || bytes <= self.normal || self.lifted >= Some(wanted) {

@@ -12,7 +12,7 @@ use serde::Serialize;
 use super::measure::Measured;
 use crate::units::duration;
 
-/// What has to hold.
+/// A threshold that the results must meet.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Gate {
     text: String,
@@ -22,7 +22,7 @@ pub(super) struct Gate {
     limit: Limit,
 }
 
-/// Of which operations.
+/// The operations that a gate applies to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Kind {
     All,
@@ -35,7 +35,7 @@ enum Metric {
     Percentile(f64),
     Mean,
     Max,
-    /// Operations a second.
+    /// Operations per second.
     Throughput,
     Errors,
 }
@@ -52,16 +52,16 @@ enum Relation {
 enum Limit {
     Us(f64),
     Number(f64),
-    /// Of all operations.
+    /// A percentage of all operations.
     Percent(f64),
 }
 
-/// Whether it held.
+/// The result of evaluating a gate.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub(super) struct Verdict {
     gate: String,
-    /// In microseconds, operations a second, or failed operations (in percent, where the gate is in percent); null: there
-    /// was nothing to measure, or it is the latency of operations that failed, which is infinite here.
+    /// In the gate's unit: microseconds, operations per second, or failed operations as a count or
+    /// percentage. Null if nothing was measured, or if failed operations make the latency infinite.
     measured: Option<f64>,
     limit: f64,
     pub(super) is_met: bool,
@@ -127,7 +127,7 @@ fn limit(metric: Metric, text: &str) -> Result<Limit, String> {
         (Metric::Errors, Some(percent)) => Ok(Limit::Percent(number(percent)?)),
         (Metric::Errors, None) => Ok(Limit::Number(number(text)?)),
         (Metric::Throughput, _) => Ok(Limit::Number(number(text.strip_suffix("/s").unwrap_or(text))?)),
-        // What people write with a fraction is read here; the others as everywhere.
+        // Parse milliseconds here to allow fractions; other units go to the common duration parser.
         _ => match text.strip_suffix("ms").map(number) {
             Some(Ok(ms)) => Ok(Limit::Us(ms * 1000.0)),
             _ => duration(text).map(|limit| Limit::Us(us(limit))),
@@ -140,7 +140,7 @@ fn us(duration: Duration) -> f64 {
 }
 
 impl Gate {
-    /// Whether it holds of these numbers.
+    /// Evaluates the gate against the results.
     pub(super) fn judge(&self, measured: &Measured) -> Verdict {
         let stats = match self.kind {
             Kind::All => &measured.all,
@@ -166,7 +166,7 @@ impl Gate {
         Verdict { gate: self.text.clone(), measured: found, limit, is_met: found.is_some_and(holds) }
     }
 
-    /// The verdict for people.
+    /// Formats a verdict as text.
     pub(super) fn in_words(&self, verdict: &Verdict) -> String {
         let number = verdict.measured.map_or_else(
             || "nothing was measured".to_owned(),
@@ -192,7 +192,7 @@ mod tests {
         gate.judge(&measured(latencies_us, failed)).is_met
     }
 
-    /// A millisecond, two, and so on.
+    /// Latencies of 1, 2, ... 100 ms.
     fn up_to_100ms() -> Vec<u64> {
         (1..=100).map(|ms| ms * 1000).collect()
     }

@@ -22,13 +22,13 @@ use super::own;
 use super::random::{Chooser, Rng, Sizes};
 use crate::prelude::*;
 
-/// Operations that are due and wait for a worker, before it is clear that the cluster does not take the rate.
+/// With this many operations outstanding, the run stops because the cluster cannot sustain the rate.
 const BEHIND_MAX: u64 = 200_000;
 
-/// The pacer looks at the clock at least so often, so that it ends in time.
+/// The pacer's longest sleep, so that it notices a stop request promptly.
 const NAP_MAX: Duration = Duration::from_millis(20);
 
-/// What is done, and to what.
+/// The workload's parameters and the state shared by its workers.
 pub(super) struct Load {
     pub(super) client: Client,
     pub(super) bucket: Name,
@@ -39,39 +39,38 @@ pub(super) struct Load {
     pub(super) seed: u64,
     pub(super) get: GetOptions,
     pub(super) put: PutOptions,
-    /// What was last seen of each key that may be written in place of.
+    /// The last known context of each key that may be overwritten.
     pub(super) seen: Mutex<BTreeMap<u64, Context>>,
-    /// Writes that left siblings behind: two wrote the same key at the same time.
+    /// Writes that created siblings, because two workers wrote the same key concurrently.
     pub(super) siblings: AtomicU64,
-    /// Reads that a write needed first, since it did not know what it would replace.
+    /// Writes that had to read first, because no context was cached.
     pub(super) read_first: AtomicU64,
-    /// Keys that have values of others, as far as somebody looked.
+    /// Keys found so far to hold application data.
     pub(super) taken: Mutex<BTreeSet<u64>>,
     pub(super) is_over: AtomicBool,
 }
 
-/// When operations begin, and how long they count.
+/// The pacing and length of a run.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Schedule {
     pub(super) concurrency: u32,
-    /// Operations a second; `None`: as the ones before them end.
+    /// Operations per second; `None` for a closed loop.
     pub(super) per_second: Option<f64>,
     pub(super) warm_up: Duration,
-    /// After the warming up; `None`: until there were so many.
+    /// Run time after the warm-up; `None` runs until `count` is reached.
     pub(super) duration: Option<Duration>,
-    /// Operations after the warming up.
+    /// Number of operations after the warm-up.
     pub(super) count: Option<u64>,
 }
 
 impl Load {
-    /// The key of this number.
     pub(super) fn key(&self, number: u64) -> Result<Key, Problem> {
         let mut bytes = self.prefix.to_vec();
         bytes.extend(number.to_string().bytes());
         Key::new(bytes).map_err(|error| Problem::usage(error.to_string()))
     }
 
-    /// Sees whose value a key has, before anything is written.
+    /// Checks a key for application data before anything is written.
     pub(super) async fn look(&self, number: u64) -> Result<(), Problem> {
         let got = self.client.get(&self.bucket, &self.key(number)?, &self.get).await?;
         if !self.is_taken(number, &got) {
@@ -80,7 +79,7 @@ impl Load {
         Ok(())
     }
 
-    /// Whether somebody else has a value there, which is then known.
+    /// Whether the key holds application data. If so, it is recorded in `taken`.
     fn is_taken(&self, number: u64, got: &Got) -> bool {
         let shortest = usize::try_from(*self.sizes.0.start()).unwrap_or(usize::MAX);
         let is_taken = own::is_taken(got, shortest);
@@ -90,7 +89,7 @@ impl Load {
         is_taken
     }
 
-    /// How many keys have values of others, as far as is known, and the first of them.
+    /// The number of keys known to hold application data, and the first of them.
     pub(super) fn taken(&self) -> Option<(usize, Key)> {
         let taken = self.taken.lock().unwrap_or_else(PoisonError::into_inner);
         let first = self.key(*taken.first()?).ok()?;
@@ -103,7 +102,7 @@ impl Load {
         self.write(number, self.value(&mut dice)).await
     }
 
-    /// Deletes a key, if it is there and nobody else's.
+    /// Deletes a key, unless it is absent or holds application data.
     pub(super) async fn clean(&self, number: u64) -> Result<(), Problem> {
         let key = self.key(number)?;
         let got = self.client.get(&self.bucket, &key, &self.get).await?;
@@ -116,7 +115,7 @@ impl Load {
         Ok(())
     }
 
-    /// The operation of this number: whether it is a read, and what came of it.
+    /// Runs one operation. Returns whether it was a read, and its result.
     async fn operate(&self, operation: u64) -> (bool, Result<(), Problem>) {
         let mut dice = Rng::of(self.seed, operation);
         let is_read = dice.below(100) < self.reads_percent;
@@ -134,13 +133,14 @@ impl Load {
     async fn read(&self, number: u64) -> Result<(), Problem> {
         let key = self.key(number)?;
         let got = self.client.get(&self.bucket, &key, &self.get).await?;
-        // What is not remembered is looked at before it is written.
+        // Without a cached context, a write reads the key first and so detects application data.
         let may_be_written = self.reads_percent < 100 && !self.is_taken(number, &got);
         self.remember(number, may_be_written.then_some(got.context));
         Ok(())
     }
 
-    /// As an application writes: in place of what it has seen. Over a value of somebody else nothing is written, and the load ends.
+    /// Writes with the last known context, as an application would. If the key holds application data, stops
+    /// the run instead.
     async fn write(&self, number: u64, value: Value) -> Result<(), Problem> {
         let key = self.key(number)?;
         let context = if let Some(context) = self.recall(number) {
@@ -156,7 +156,7 @@ impl Load {
         };
         let options = PutOptions { context: Some(context), ..self.put.clone() };
         let written = self.client.put(&self.bucket, &key, value, &options).await;
-        // Whoever does not know what is there now reads it before it writes again.
+        // After a failure the key's state is unknown, so the next write has to read first.
         let context = match &written {
             Ok(written) => written.context.clone(),
             Err(_) => None,
@@ -180,14 +180,13 @@ impl Load {
     }
 }
 
-/// How it went.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct RunOutcome {
-    /// From the end of the warming up to the end of the last operation that counts.
+    /// From the end of the warm-up to the end of the last measured operation.
     pub(super) took: Duration,
-    /// The longest that an operation had to wait for a worker after the moment at which it was to begin.
+    /// The longest time that an operation waited for a worker after its scheduled start.
     pub(super) late_max: Duration,
-    /// Whether it was ended because the cluster does not take the rate.
+    /// Whether the run stopped because the cluster could not sustain the rate.
     pub(super) is_too_much: bool,
 }
 
@@ -199,7 +198,7 @@ pub(super) async fn run(load: Arc<Load>, schedule: Schedule, measuring: Arc<Meas
     }
 }
 
-/// Each worker begins its next operation once its last has ended.
+/// Closed loop: each worker starts its next operation when the previous one completes.
 async fn closed(load: Arc<Load>, schedule: Schedule, measuring: Arc<Measuring>) -> RunOutcome {
     let began = Instant::now();
     let counts_from = began + schedule.warm_up;
@@ -230,7 +229,7 @@ async fn closed(load: Arc<Load>, schedule: Schedule, measuring: Arc<Measuring>) 
     RunOutcome { took: counts_from.elapsed(), ..RunOutcome::default() }
 }
 
-/// Every operation begins at its own moment, or as soon after it as a worker is free.
+/// Open loop: each operation starts at its scheduled time, or as soon afterwards as a worker is free.
 async fn open(load: Arc<Load>, schedule: Schedule, per_second: f64, measuring: Arc<Measuring>) -> RunOutcome {
     let began = Instant::now();
     let counts_from = began + schedule.warm_up;
@@ -245,7 +244,7 @@ async fn open(load: Arc<Load>, schedule: Schedule, per_second: f64, measuring: A
         counts_from,
         runtime: tokio::runtime::Handle::current(),
     };
-    // Timers of the runtime are a millisecond coarse, which a latency is not to be blamed for.
+    // Pace on a thread: Tokio's timers have millisecond granularity, which would inflate the latencies.
     let paced = tokio::task::spawn_blocking(move || pacer.pace(schedule, per_second)).await;
     let (mut operations, is_too_much) = paced.unwrap_or_default();
     while operations.join_next().await.is_some() {}
@@ -265,7 +264,8 @@ struct Pacer {
 }
 
 impl Pacer {
-    /// Begins every operation when it is due. Returns those that have not ended, and whether there were too many of them.
+    /// Starts each operation when it is due. Returns the operations still in flight, and whether the backlog
+    /// overflowed.
     fn pace(&self, schedule: Schedule, per_second: f64) -> (JoinSet<()>, bool) {
         let mut operations = JoinSet::new();
         let mut counted = 0;
@@ -291,7 +291,7 @@ impl Pacer {
         (operations, false)
     }
 
-    /// Whether it goes on then.
+    /// Sleeps until `due`. Returns false if the run was stopped.
     fn wait_until(&self, due: Instant) -> bool {
         loop {
             if self.load.is_over.load(Relaxed) {

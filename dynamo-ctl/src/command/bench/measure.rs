@@ -1,4 +1,4 @@
-//! What was measured: a histogram of latencies for reads and one for writes, in microseconds, and what failed.
+//! Benchmark measurements: read and write latency histograms in microseconds, and failure counts.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -9,13 +9,13 @@ use hdrhistogram::Histogram;
 use super::timeline::{Ended, Timeline};
 use crate::prelude::*;
 
-/// The longest latency that is told apart from longer ones: an hour, in microseconds.
+/// The histogram's upper bound: one hour. Longer latencies saturate.
 const LONGEST_US: u64 = 3_600_000_000;
 
 /// Significant digits.
 const DIGITS: u8 = 3;
 
-/// Of one kind of operation.
+/// Statistics for one kind of operation.
 #[derive(Debug, Clone)]
 pub(super) struct Stats {
     pub(super) histogram: Histogram<u64>,
@@ -24,7 +24,7 @@ pub(super) struct Stats {
 
 impl Default for Stats {
     fn default() -> Self {
-        // Bounds and digits are constants that a test tries.
+        // The arguments are constants, and a test covers them.
         let histogram = Histogram::new_with_bounds(1, LONGEST_US, DIGITS)
             .unwrap_or_else(|error| unreachable!("{error}: the bounds are good"));
         Self { histogram, failed: 0 }
@@ -38,23 +38,23 @@ impl Stats {
 
     fn and(&self, other: &Self) -> Self {
         let mut both = self.clone();
-        // Both have the same bounds.
+        // Cannot fail, because both histograms have the same bounds.
         let _ = both.histogram.add(&other.histogram);
         both.failed += other.failed;
         both
     }
 
-    /// Operations that did not fail.
+    /// The number of successful operations.
     pub(super) fn done(&self) -> u64 {
         self.histogram.len()
     }
 
-    /// The latency that this share of the operations, in percent, did not exceed.
+    /// The latency of successful operations at a percentile from 0 to 100.
     pub(super) fn us_at(&self, percentile: f64) -> Option<u64> {
         (!self.histogram.is_empty()).then(|| self.histogram.value_at_percentile(percentile))
     }
 
-    /// The same of all operations, those that failed being slower than any other; infinite: the share has some of them in it.
+    /// Like `us_at`, but counts failed operations as infinitely slow.
     #[expect(clippy::cast_precision_loss, reason = "a share is not exact")]
     pub(super) fn us_at_of_all(&self, percentile: f64) -> Option<f64> {
         if self.failed == 0 {
@@ -65,7 +65,7 @@ impl Stats {
         if of_done <= 100.0 { self.us_at(of_done).map(|us| us as f64) } else { Some(f64::INFINITY) }
     }
 
-    /// The mean of all operations, in the same sense.
+    /// The mean latency, which is infinite if any operation failed.
     pub(super) fn mean_us_of_all(&self) -> Option<f64> {
         if self.failed == 0 { self.mean_us() } else { Some(f64::INFINITY) }
     }
@@ -86,7 +86,7 @@ impl Stats {
     }
 }
 
-/// All of it, once it is over.
+/// A snapshot of the measurements.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Measured {
     pub(super) all: Stats,
@@ -96,16 +96,16 @@ pub(super) struct Measured {
     pub(super) failures: Vec<Failed>,
 }
 
-/// Operations that failed in the same way.
+/// Operations that failed with the same error code.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(super) struct Failed {
     pub(super) code: String,
     pub(super) operations: u64,
-    /// What the first of them said.
+    /// The message of the first failure.
     pub(super) error: String,
 }
 
-/// What is being measured, by many at the same time.
+/// Collects measurements from concurrent workers.
 #[derive(Debug)]
 pub(super) struct Measuring {
     books: Mutex<Totals>,
@@ -117,7 +117,7 @@ struct Totals {
     read: Stats,
     write: Stats,
     failures: BTreeMap<&'static str, (u64, String)>,
-    /// What is not in the timeline yet, if there is one.
+    /// Operations not yet written to the timeline; `None` without --timeline.
     unwritten: Option<Vec<Ended>>,
 }
 
@@ -127,7 +127,7 @@ impl Measuring {
         Self { books: books.into(), timeline: timeline.into() }
     }
 
-    /// Writes what has ended since the last call. No operation waits for the file.
+    /// Writes the operations completed since the last call. Workers never block on the file.
     pub(super) fn write_timeline(&self) {
         let ended =
             self.books.lock().unwrap_or_else(PoisonError::into_inner).unwritten.as_mut().map(std::mem::take);
@@ -136,13 +136,13 @@ impl Measuring {
         }
     }
 
-    /// Writes the rest, and says whether the file has all of it.
+    /// Flushes the timeline, and returns any write error.
     pub(super) fn end_timeline(&self) -> Result<(), Problem> {
         self.write_timeline();
         self.timeline.lock().unwrap_or_else(PoisonError::into_inner).take().map_or(Ok(()), Timeline::end)
     }
 
-    /// An operation has come to its end.
+    /// Records a completed operation.
     pub(super) fn note(&self, is_read: bool, latency: Duration, ended: Result<(), Problem>) {
         let mut books = self.books.lock().unwrap_or_else(PoisonError::into_inner);
         let failure = ended.err();
@@ -160,7 +160,6 @@ impl Measuring {
         }
     }
 
-    /// What there is so far.
     pub(super) fn so_far(&self, took: Duration) -> Measured {
         let books = self.books.lock().unwrap_or_else(PoisonError::into_inner);
         let failures = books.failures.iter().map(|(code, (operations, error))| Failed {
@@ -183,7 +182,7 @@ pub(super) mod tests {
     use super::*;
     use crate::exit::Exit;
 
-    /// Writes of these latencies within ten seconds, and so many that failed.
+    /// Builds the results of a ten-second run with the given write latencies and number of failures.
     pub(in crate::command::bench) fn measured(latencies_us: &[u64], failed: u64) -> Measured {
         let measuring = Measuring::new(None);
         for us in latencies_us {

@@ -35,19 +35,19 @@ use crate::progress::rate::Rate;
 use crate::progress::{Display, Mode};
 use crate::text;
 
-/// Operations at the same time in a closed loop, unless --concurrency says otherwise.
+/// The default of --concurrency in a closed loop.
 const CONCURRENCY_CLOSED: u32 = 64;
 
-/// The same at a fixed rate, where those that are slow must not hold up the others.
+/// The default of --concurrency at a fixed rate, where slow operations must not delay others.
 const CONCURRENCY_OPEN: u32 = 1024;
 
-/// Keys that are written, or deleted, at the same time before and after.
+/// Concurrency of the check, preload and cleanup phases.
 const HANDS: usize = 64;
 
-/// How long it runs, unless something else is said.
+/// The default of --duration.
 const DURATION: Duration = Duration::from_secs(10);
 
-/// Between two looks at how far it is.
+/// Interval between progress updates.
 const TICK: Duration = Duration::from_millis(200);
 
 /// Benchmark the cluster's throughput and latency.
@@ -134,7 +134,7 @@ pub(super) struct Bench {
     dry_run: bool,
 }
 
-/// What is done to every key before the load or after it.
+/// A pass over all keys, before or after the measured run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 enum Phase {
@@ -174,7 +174,7 @@ impl Verb for Bench {
         if self.dry_run {
             return self.would(app, &load).await;
         }
-        // What cannot be written is said before the cluster is given the load.
+        // Fail on unwritable output files before loading the cluster.
         if let Some(path) = &self.hdr {
             fs::write(path, "").map_err(|error| Problem::file("write", path, &error))?;
         }
@@ -205,7 +205,7 @@ impl Verb for Bench {
             Ok(false)
         };
         display.clear();
-        // What was measured is told before anything that failed afterwards: it cannot be had again.
+        // Print the results before returning any later error, or they would be lost.
         let measured = measuring.so_far(went.took);
         let kept = self.keep_latencies(&measured).and(timeline);
         let missed = self.tell(app, &load, &measured, went, is_interrupted)?;
@@ -231,8 +231,8 @@ impl Bench {
         !self.no_fill || self.reads < 100
     }
 
-    /// Sees whose values the keys have, unless they are new; nothing is begun where somebody else has any. Returns whether it was
-    /// interrupted.
+    /// Fails if the run would overwrite application data. A generated prefix needs no check. Returns whether
+    /// it was interrupted.
     async fn look(&self, app: &mut App, display: &mut Display, load: &Arc<Load>) -> Result<bool, Stop> {
         if self.prefix.is_none() {
             return Ok(false);
@@ -245,7 +245,7 @@ impl Bench {
         }
     }
 
-    /// Says what would be used, if it may be.
+    /// Checks the keys and prints the workload without running it.
     async fn would(&self, app: &mut App, load: &Arc<Load>) -> Result<Exit, Stop> {
         app.interrupt.handle();
         let mut display = Display::new(self.progress.quiet_off_a_terminal(), &app.output);
@@ -327,7 +327,7 @@ impl Bench {
         self.concurrency.unwrap_or(usual)
     }
 
-    /// Looks at every key, writes it, or deletes it. Returns whether it was interrupted.
+    /// Applies one phase to every key. Returns whether it was interrupted.
     async fn each_key(
         &self,
         app: &mut App,
@@ -353,7 +353,7 @@ impl Bench {
             }
             tokio::select! {
                 biased;
-                // Whoever wants to be gone wants its keys to be gone too, and has a second Ctrl-C.
+                // Cleanup continues after the first Ctrl-C; a second one aborts it.
                 () = interrupt.told(), if phase != Phase::Clean => return Ok(true),
                 ended = under_way.join_next() => match ended {
                     None => return Ok(false),
@@ -382,7 +382,7 @@ impl Bench {
         }
     }
 
-    /// Runs the load. Returns how it went, and whether it was interrupted.
+    /// Runs the load. Returns the outcome, and whether it was interrupted.
     async fn measure(
         &self,
         app: &mut App,
@@ -452,7 +452,7 @@ impl Bench {
         }
     }
 
-    /// Prints what was measured. Returns the gates that were missed, in words.
+    /// Prints the results. Returns descriptions of the missed gates.
     fn tell(
         &self,
         app: &mut App,
@@ -507,7 +507,7 @@ impl Bench {
         Ok(missed)
     }
 
-    /// How it ends, once everything was told.
+    /// Determines the exit status, after the results have been printed.
     fn judge(
         &self,
         app: &mut App,

@@ -1,5 +1,5 @@
-//! The values that `bench` writes. They begin with the repeated alphabet, so that it recognises those of an earlier run and never
-//! overwrites or deletes anybody else's.
+//! The values that `bench` writes. They start with the repeated alphabet, so that it recognises those of an
+//! earlier run and never overwrites or deletes application data.
 
 use bytes::Bytes;
 use shared::wire::client::Got;
@@ -7,10 +7,11 @@ use shared::wire::client::Got;
 use super::random::Rng;
 use crate::prelude::*;
 
-/// A value that is shorter may be the alphabet by chance, unless values are to be as short.
+/// A shorter value could match the alphabet by chance, so it is recognised only if this run writes values
+/// that short.
 const TELLING_BYTES: usize = 8;
 
-/// A value that begins so long as a bench's is one.
+/// Length of the prefix that marks a benchmark value.
 const COMPARED_BYTES: usize = 64;
 
 /// A value of this length. The rest after the alphabet is random text, so that compression does not flatter the results.
@@ -30,7 +31,8 @@ fn letters() -> impl Iterator<Item = u8> {
     (b'a'..=b'z').cycle()
 }
 
-/// Whether somebody else has a value there; the shortest value that is to be written has so many bytes.
+/// Whether the key has a value that `bench` did not write. `shortest` is this run's minimum value size in
+/// bytes.
 pub(super) fn is_taken(got: &Got, shortest: usize) -> bool {
     let is_own = |value: &[u8]| {
         let compared = value.len().min(COMPARED_BYTES);
@@ -40,7 +42,7 @@ pub(super) fn is_taken(got: &Got, shortest: usize) -> bool {
     got.siblings.iter().filter_map(|sibling| sibling.value.as_ref()).any(|value| !is_own(value.as_bytes()))
 }
 
-/// Why nothing is written there: the first of so many keys.
+/// The error for `keys` keys that hold application data, with `first` as the example.
 pub(super) fn refused(first: &str, keys: usize) -> Problem {
     let error = match keys {
         1 => format!("`{first}` has a value not written by bench"),

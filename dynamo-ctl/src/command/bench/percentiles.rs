@@ -4,10 +4,10 @@ use std::fmt::Write as _;
 
 use hdrhistogram::Histogram;
 
-/// Steps between one half of what is left and the next.
+/// Output rows for each halving of the distance to the 100th percentile.
 const STEPS_PER_HALF: u32 = 5;
 
-/// The text, with a line for every step.
+/// Formats the histogram, one line per percentile step.
 #[expect(clippy::cast_precision_loss, reason = "it is a text for people and plotters")]
 pub(super) fn text(histogram: &Histogram<u64>) -> String {
     let ms = |us: f64| us / 1000.0;
@@ -17,7 +17,7 @@ pub(super) fn text(histogram: &Histogram<u64>) -> String {
     for step in histogram.iter_quantiles(STEPS_PER_HALF) {
         upto += step.count_since_last_iteration();
         let (value, share) = (ms(step.value_iterated_to() as f64), step.quantile_iterated_to());
-        // Writing into a text cannot fail.
+        // Writing to a `String` cannot fail.
         let _ = if share < 1.0 {
             writeln!(text, "{value:12.3} {share:14.12} {upto:10} {:14.2}", 1.0 / (1.0 - share))
         } else {

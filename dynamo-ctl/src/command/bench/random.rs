@@ -21,7 +21,7 @@ pub(super) enum Distribution {
     Sequential,
 }
 
-/// How long values are.
+/// The range of value sizes, in bytes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Sizes(pub(super) RangeInclusive<u64>);
 
@@ -42,12 +42,12 @@ impl FromStr for Sizes {
     }
 }
 
-/// Numbers by chance (SplitMix64): good enough to choose keys by, and the same for the same seed.
+/// SplitMix64: deterministic for a given seed, and good enough for choosing keys.
 #[derive(Debug, Clone)]
 pub(super) struct Rng(u64);
 
 impl Rng {
-    /// The dice of one operation: no two operations share any, and which is carried out first does not matter.
+    /// An independent generator for one operation, so that the workload does not depend on execution order.
     pub(super) fn of(seed: u64, operation: u64) -> Self {
         let mut dice = Self(seed ^ operation.wrapping_mul(0x9e37_79b9_7f4a_7c15));
         dice.roll();
@@ -62,36 +62,36 @@ impl Rng {
         mixed ^ (mixed >> 31)
     }
 
-    /// Below this number.
+    /// A uniform integer in `0..end`.
     pub(super) fn below(&mut self, end: u64) -> u64 {
         let scaled = (u128::from(self.roll()) * u128::from(end)) >> 64;
         u64::try_from(scaled).unwrap_or(0)
     }
 
-    /// From 0 to 1.
+    /// A uniform float in `0.0..1.0`.
     #[expect(clippy::cast_precision_loss, reason = "53 bits are kept")]
     fn share(&mut self) -> f64 {
         (self.roll() >> 11) as f64 / (1_u64 << 53) as f64
     }
 
-    /// A length among these.
+    /// A uniform length within `sizes`.
     pub(super) fn length(&mut self, sizes: &Sizes) -> u64 {
         let (least, most) = (*sizes.0.start(), *sizes.0.end());
         least + self.below(most - least + 1)
     }
 }
 
-/// Chooses keys.
+/// Samples key numbers from a distribution.
 #[derive(Debug)]
 pub(super) enum Chooser {
     Uniform(u64),
     Sequential(u64),
-    /// For every key what it and those before it have of the whole.
+    /// The cumulative probability of each key.
     Zipf(Vec<f64>),
 }
 
 impl Chooser {
-    /// Among so many keys; the exponent is for zipf.
+    /// `exponent` applies only to the zipf distribution.
     #[expect(clippy::cast_precision_loss, reason = "there are not so many keys")]
     pub(super) fn new(distribution: Distribution, keys: u64, exponent: f64) -> Self {
         match distribution {
@@ -111,7 +111,7 @@ impl Chooser {
         }
     }
 
-    /// The key of this operation, counted from 0.
+    /// The zero-based key number for an operation.
     pub(super) fn choose(&self, operation: u64, dice: &mut Rng) -> u64 {
         match self {
             Self::Uniform(keys) => dice.below(*keys),
@@ -144,7 +144,7 @@ mod tests {
         assert!(counts(Distribution::Sequential, 10).iter().all(|count| *count == 1000));
         assert!(counts(Distribution::Uniform, 10).iter().all(|count| (800..1200).contains(count)));
         let zipf = counts(Distribution::Zipf, 1000);
-        // The first of a thousand has about 1/7.5 of the whole.
+        // The hottest of 1,000 keys gets about 1/7.5 of the requests.
         assert!((1000..1700).contains(&zipf[0]), "{}", zipf[0]);
         assert!(zipf[0] > zipf[9] * 5 && zipf[1..].iter().all(|count| *count < zipf[0]));
         assert_eq!(counts(Distribution::Zipf, 1), [10_000]);

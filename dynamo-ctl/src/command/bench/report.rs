@@ -6,7 +6,7 @@ use crate::prelude::*;
 use crate::progress::{Gauge, Progress};
 use crate::units::millis_rounded;
 
-/// All of it, for programs. Every field is always there.
+/// Machine-readable summary of a run. All fields are always serialized.
 #[derive(Debug, Serialize)]
 pub(super) struct BenchHead {
     pub(super) bucket: Name,
@@ -16,7 +16,7 @@ pub(super) struct BenchHead {
     pub(super) reads_percent: u64,
     pub(super) value_bytes_min: u64,
     pub(super) value_bytes_max: u64,
-    /// `closed`: as fast as answers come; `open`: at a fixed rate, latencies from the moment of the intended beginning.
+    /// `closed`, or `open` for a fixed rate with latency measured from the scheduled start.
     pub(super) r#loop: &'static str,
     pub(super) rate_per_second: Option<f64>,
     pub(super) concurrency: u32,
@@ -31,20 +31,20 @@ pub(super) struct BenchHead {
     pub(super) gates: Vec<Verdict>,
 }
 
-/// What a bench would do, for programs.
+/// Machine-readable output of --dry-run.
 #[derive(Debug, Serialize)]
 pub(super) struct BenchPlan {
     pub(super) verb: &'static str,
     pub(super) bucket: Name,
     pub(super) prefix: JsonBytes,
     pub(super) keys: u64,
-    /// How many of them have values that no bench has written.
+    /// The number of keys that hold application data.
     pub(super) keys_taken: usize,
     pub(super) writes: bool,
     pub(super) deletes: bool,
 }
 
-/// One kind of operation.
+/// Results for one kind of operation.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub(crate) struct BenchRow {
     operation: &'static str,
@@ -83,7 +83,7 @@ impl BenchRow {
     }
 }
 
-/// A row for each kind, and one for both.
+/// Rows for all operations, reads and writes.
 pub(super) fn rows(measured: &Measured) -> Vec<BenchRow> {
     let kinds = [("all", &measured.all), ("read", &measured.read), ("write", &measured.write)];
     kinds.map(|(operation, stats)| BenchRow::new(operation, stats, measured.took)).to_vec()
@@ -107,13 +107,13 @@ impl Item for BenchRow {
     ];
 }
 
-/// How far it is.
+/// Live progress of a run.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub(super) struct Live {
     pub(super) phase: String,
     pub(super) done: u64,
     pub(super) failed: u64,
-    /// Over the last moments.
+    /// The recent rate.
     pub(super) per_second: Option<u64>,
     pub(super) p50_us: Option<u64>,
     pub(super) p99_us: Option<u64>,

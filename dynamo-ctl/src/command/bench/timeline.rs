@@ -10,17 +10,16 @@ use crate::prelude::*;
 
 const HEADER: &str = "began_us,latency_us,operation,result\n";
 
-/// An operation that has ended.
 #[derive(Debug)]
 pub(super) struct Ended {
     pub(super) at: SystemTime,
     pub(super) latency: Duration,
     pub(super) is_read: bool,
-    /// The code of its failure.
+    /// The error code, if the operation failed.
     pub(super) failure: Option<&'static str>,
 }
 
-/// The file, while it is written.
+/// The open timeline file.
 #[derive(Debug)]
 pub(super) struct Timeline {
     path: PathBuf,
@@ -29,14 +28,14 @@ pub(super) struct Timeline {
 }
 
 impl Timeline {
-    /// Replaces what the file had.
+    /// Creates or truncates the file, and writes the header.
     pub(super) fn begin(path: &Path) -> Result<Self, Problem> {
         let begun = File::create(path).and_then(|mut file| file.write_all(HEADER.as_bytes()).map(|()| file));
         let file = begun.map_err(|error| Problem::file("write", path, &error))?;
         Ok(Self { path: path.to_owned(), file: Ok(file) })
     }
 
-    /// An error does not end the load: it is told by [`Self::end`].
+    /// Appends rows. A write error does not stop the run; [`Self::end`] reports it.
     pub(super) fn add(&mut self, operations: &[Ended]) {
         let mut lines = String::new();
         for Ended { at, latency, is_read, failure } in operations {
@@ -51,7 +50,7 @@ impl Timeline {
         }
     }
 
-    /// Whether all of it was written.
+    /// Closes the file, and returns the first write error.
     pub(super) fn end(self) -> Result<(), Problem> {
         self.file.map(drop).map_err(|error| Problem::file("write", &self.path, &error))
     }

@@ -9,10 +9,10 @@ use crate::consent::Confirm;
 use crate::members::{strange, until_known};
 use crate::prelude::*;
 
-/// Nobody wants to wait longer to hear how many keys there are.
+/// Time limit for counting the bucket's keys.
 const COUNTING_MAX: Duration = Duration::from_secs(2);
 
-/// More keys than this are not counted: it is clear enough what is at stake.
+/// Counting stops here, since a lower bound is warning enough.
 const COUNTED_MAX: u64 = 10_000;
 
 /// Delete a bucket and all its keys.
@@ -73,19 +73,19 @@ impl Verb for BucketDelete {
     }
 }
 
-/// What came of it, for programs.
+/// Machine-readable result of `bucket delete`.
 #[derive(Debug, Serialize)]
 struct Deleted {
     dry_run: bool,
     bucket: String,
     id: String,
-    /// Null: nobody could count them in a moment.
+    /// Null if the keys could not be counted in time.
     keys_at_least: Option<u64>,
-    /// The version of the declared state that lacks it; null: it is there still.
+    /// The metadata version that deleted the bucket; null in a dry run.
     version: Option<u64>,
 }
 
-/// How many keys there are, and whether these are all; `None`: that cannot be said in a moment.
+/// Returns a key count and whether it is complete; `None` if no count is available in time.
 async fn counted(app: &mut App, bucket: &Name) -> Option<(u64, bool)> {
     let client = app.client().await.ok()?;
     let options = KeysOptions { timeout: Some(COUNTING_MAX), ..KeysOptions::default() };

@@ -32,7 +32,6 @@ impl Verb for BucketList {
     }
 }
 
-/// The cluster that they belong to.
 #[derive(Debug, Serialize)]
 struct BucketsHead {
     cluster: String,

@@ -23,7 +23,7 @@ impl Members {
         }
     }
 
-    /// Empty, with a note, if no member reports it.
+    /// Fetches bucket usage. If no member reports it, prints a note and returns an empty report.
     pub(super) async fn bucket_usage(&self, output: &mut Output) -> UsageReport {
         let Ok(Report::BucketUsage(report)) = self.query_any(&Query::BucketUsage).await else {
             output.note("keys, sizes and quotas are unknown: no node of release 0.3 or later reported them");

@@ -104,7 +104,7 @@ impl BucketSet {
     ) -> Result<BucketOptions, Problem> {
         let patch = self.settings.options();
         let all = if patch == BucketOptionsPatch::default() {
-            // They are only displayed.
+            // The options are only displayed, so an error is not fatal.
             members.bucket_options().await.unwrap_or_default()
         } else {
             members.require_bucket_options()?;
@@ -128,14 +128,13 @@ impl BucketSet {
     }
 }
 
-/// What becomes different.
+/// Machine-readable result of `bucket set`.
 #[derive(Debug, Serialize)]
 struct BucketChange {
     dry_run: bool,
-    /// Whether there was none of that name.
     created: bool,
     changed: bool,
-    /// The version of the declared state that has it so; null: nothing was changed.
+    /// The metadata version that has the change; null if nothing changed.
     version: Option<u64>,
     before: Option<BucketForm>,
     after: BucketForm,
@@ -152,14 +151,14 @@ impl BucketChange {
         };
         let settings = match &self.before {
             Some(before) => self.after.lines_since(before),
-            // What is to be warned of is said beside the result.
+            // `lines_since` omits the warning, which is printed separately as a note.
             None => self.after.lines_since(&self.after),
         };
         std::iter::once(what.to_owned()).chain(settings).collect()
     }
 }
 
-/// Says beside the result what people regret not to have known.
+/// Warns about consequences of the change that are easy to overlook.
 fn warn(output: &mut Output, was: &Bucket, is: &Bucket, change: &BucketChange) {
     if let Some(warning) = change.after.warning() {
         output.note(&warning);

@@ -11,7 +11,7 @@ use crate::exit::Exit;
 use crate::problem::Problem;
 use crate::units::{bytes_for_people, duration, size};
 
-/// A value of the bucket's own, or none.
+/// A bucket-level value, or `None` to remove the override.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Override<T>(Option<T>);
 
@@ -81,7 +81,7 @@ impl Settings {
         options
     }
 
-    /// What is to change.
+    /// The settings to change.
     pub(super) fn patch(&self) -> BucketPatch {
         let own = |own: Override<u8>| own.0;
         BucketPatch {
@@ -100,7 +100,6 @@ impl Settings {
     }
 }
 
-/// The bucket with these changes.
 pub(super) fn patched(bucket: &Bucket, patch: &BucketPatch) -> Bucket {
     Bucket {
         name: bucket.name.clone(),
@@ -115,7 +114,7 @@ pub(super) fn patched(bucket: &Bucket, patch: &BucketPatch) -> Bucket {
     }
 }
 
-/// Whether this cluster can have a bucket so.
+/// Validates the patch against the cluster's replication factor and value size limit.
 pub(super) fn check(patch: &BucketPatch, map: &ClusterMap) -> Result<(), Problem> {
     let wrong = |error: String| Problem::new(Exit::Usage, "bad-setting", error);
     map.quorum.with(patch.r.flatten(), patch.w.flatten()).map_err(|error| {

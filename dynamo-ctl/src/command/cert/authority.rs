@@ -9,12 +9,12 @@ use crate::command::cert::passphrase::PassphraseArgs;
 use crate::command::cert::sealed;
 use crate::prelude::*;
 
-/// The two files of an authority.
+/// The paths of the CA certificate and key in a directory.
 pub(super) fn authority_in(folder: &Path) -> (PathBuf, PathBuf) {
     (folder.join("ca.pem"), folder.join("ca.key"))
 }
 
-/// The authority in a folder; its key is decrypted if it has to be.
+/// Loads the CA from a directory, decrypting its key if necessary.
 pub(super) async fn authority(
     output: &mut Output,
     folder: &Path,
@@ -34,8 +34,8 @@ pub(super) async fn authority(
     Ok(Authority::from_pem(&certificate_pem, &sealed::open(&sealed_pem, &passphrase)?)?)
 }
 
-/// From when until when what is issued now for so many days is valid: no longer than the authority, which is said where it is less
-/// than was asked for. One that has ended issues nothing.
+/// The validity period of a certificate issued now for `days`. It is capped at the CA's expiry, with a note.
+/// Fails if the CA has expired.
 pub(super) fn window(
     output: &mut Output,
     authority: &Authority,
@@ -57,7 +57,7 @@ pub(super) fn window(
     Ok(Window { not_after: wanted.not_after.min(ends), ..wanted })
 }
 
-/// Refuses to write over what is there.
+/// Fails if the path already exists.
 pub(super) fn refuse_to_replace(path: &Path) -> Result<(), Problem> {
     if path.exists() {
         return Err(Problem::new(Exit::Refused, "exists", format!("{} already exists", path.display()))
@@ -66,7 +66,7 @@ pub(super) fn refuse_to_replace(path: &Path) -> Result<(), Problem> {
     Ok(())
 }
 
-/// As many random bytes as an id has.
+/// Returns bytes from the system's random number generator.
 pub(crate) fn random<const BYTES: usize>() -> Result<[u8; BYTES], Problem> {
     let mut bytes = [0; BYTES];
     getrandom::fill(&mut bytes).map_err(|error| {

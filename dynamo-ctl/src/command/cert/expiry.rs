@@ -8,18 +8,18 @@ use dynamo_transport::{Clock, files};
 
 use crate::units::{count, duration_for_people};
 
-/// From so many days on somebody should renew a certificate.
+/// Certificates that expire within this many days should be renewed.
 pub(crate) const SOON_DAYS: u64 = 30;
 
-/// What is to be said of a certificate that ends within [`SOON_DAYS`]; `whose` is how the sentence
-/// begins, and `until` its last second since 1970.
+/// The warning for a certificate that expires within [`SOON_DAYS`]. `whose` starts the sentence, and `until`
+/// is the expiry in Unix seconds.
 pub(crate) fn warning(whose: &str, until: u64, clock: &Clock) -> Option<String> {
     let when = ending(until, SOON_DAYS, clock)?;
     Some(format!("{whose} certificate {when}; renew it with `dynamo-ctl cert renew`"))
 }
 
-/// What is to be said of the authorities in a file: when the last of them ends, earlier than of certificates, since replacing it
-/// takes longer.
+/// The expiry warning for the newest CA in a file. It starts earlier than for certificates, because rotating
+/// a CA takes longer.
 pub(crate) fn of_authority(ca: &Path, clock: &Clock) -> Option<String> {
     let all = Believed::all_in(&files::read_pem(ca).ok()?).ok()?;
     let last = newest(&all, |authority| authority.not_before)?;

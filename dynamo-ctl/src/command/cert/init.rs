@@ -35,7 +35,7 @@ pub(super) struct CertInit {
     no_passphrase: bool,
 }
 
-/// A new authority.
+/// Machine-readable result of `cert init`.
 #[derive(Debug, Serialize)]
 struct Created {
     cluster: String,

@@ -54,7 +54,7 @@ impl Verb for CertInspect {
     }
 }
 
-/// An authority's own certificate.
+/// Machine-readable description of a CA certificate.
 #[derive(Debug, Serialize)]
 struct AuthorityForm {
     role: &'static str,
@@ -81,7 +81,7 @@ fn of_an_authority(app: &mut App, cluster: ClusterId, window: Window) -> Result<
         format!("valid from  {}", head.not_before),
         format!("valid until {} ({} days left)", head.not_after, head.days_left),
     ];
-    // It speaks for the cluster.
+    // A CA is named by its cluster id.
     show(&mut app.output, head, lines, &cluster.to_string())?;
     Ok(())
 }

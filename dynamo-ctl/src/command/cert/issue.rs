@@ -56,7 +56,7 @@ enum RoleName {
     Client,
 }
 
-/// A new certificate.
+/// Machine-readable result of `cert issue`.
 #[derive(Debug, Serialize)]
 struct NewCertificate {
     certificate: PathBuf,
@@ -126,7 +126,7 @@ impl CertIssue {
     }
 }
 
-/// Whether an authority's certificate is there already; refuses one that the new certificate could not be used with.
+/// Returns whether the CA file already exists. Fails if it exists but does not validate the new certificate.
 fn is_believed_beside(issued: &Issued, ca: &Path, clock: &Clock) -> Result<bool, Problem> {
     if !ca.exists() {
         return Ok(false);
@@ -140,7 +140,8 @@ fn is_believed_beside(issued: &Issued, ca: &Path, clock: &Clock) -> Result<bool,
     })
 }
 
-/// A name or an address of a machine, and nothing that could be taken for whom a certificate speaks for.
+/// Accepts only a host name or an IP address, so that a SAN cannot be mistaken for the certificate's
+/// identity.
 fn machine(text: &str) -> Result<String, String> {
     let is_address = text.parse::<IpAddr>().is_ok();
     let is_fit = |character: char| character.is_ascii_alphanumeric() || matches!(character, '.' | '-' | '*');

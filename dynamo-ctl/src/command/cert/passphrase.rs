@@ -9,7 +9,7 @@ use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr
 use crate::prelude::*;
 use crate::stdio;
 
-/// More than anybody types.
+/// Size limit of a passphrase file.
 const BYTES_MAX: usize = 1024;
 
 /// Where the passphrase is.
@@ -21,7 +21,7 @@ pub(super) struct PassphraseArgs {
     passphrase_file: Option<PathBuf>,
 }
 
-/// A passphrase: a line as somebody sees it, without blanks around it. What is known of it is not printed.
+/// A passphrase, which is never printed. Surrounding whitespace is not significant.
 #[derive(PartialEq, Eq)]
 pub(super) struct Passphrase {
     line: String,
@@ -32,8 +32,8 @@ impl Passphrase {
         self.line.trim().as_bytes()
     }
 
-    /// What opens a key that was encrypted with this line: first what is seen, then the line with its blanks, and with the mark
-    /// that Windows programs write before a text. Both were once taken for a part of it.
+    /// The variants to try for decryption: trimmed, untrimmed, and with a leading byte order mark. Keys from
+    /// older versions may be encrypted with either of the last two.
     pub(super) fn spellings(&self) -> impl Iterator<Item = Vec<u8>> + '_ {
         let seen = self.line.trim();
         let with_blanks = (seen != self.line).then(|| self.line.clone());
@@ -52,12 +52,12 @@ impl Passphrase {
 }
 
 impl PassphraseArgs {
-    /// Whether a file was named.
+    /// Whether --passphrase-file was given.
     pub(super) fn is_given(&self) -> bool {
         self.passphrase_file.is_some()
     }
 
-    /// The passphrase of a key that is there.
+    /// Reads the passphrase of an existing key.
     pub(super) async fn known(&self, output: &mut Output, of: &Path) -> Result<Passphrase, Problem> {
         match &self.passphrase_file {
             Some(file) => from_file(file).await,
@@ -65,7 +65,7 @@ impl PassphraseArgs {
         }
     }
 
-    /// The passphrase of a key that is to be; typed twice, since nobody sees it.
+    /// Reads the passphrase for a new key. Prompts twice, because the input is not echoed.
     pub(super) async fn new_one(&self, output: &mut Output, of: &Path) -> Result<Passphrase, Problem> {
         if let Some(file) = &self.passphrase_file {
             return from_file(file).await;
@@ -76,7 +76,6 @@ impl PassphraseArgs {
     }
 }
 
-/// A passphrase that will not do.
 pub(super) fn wrong(error: &str) -> Problem {
     Problem::new(Exit::Usage, "passphrase", error)
 }
@@ -109,7 +108,7 @@ async fn typed(output: &mut Output, question: &str) -> Result<Passphrase, Proble
     Passphrase::new(&line?)
 }
 
-/// As long as it lives, the terminal does not show what is typed; also when whoever types gives up with Ctrl-C.
+/// Disables terminal echo until dropped. Echo is also restored after Ctrl-C.
 struct NoEcho(Termios);
 
 impl NoEcho {
@@ -124,7 +123,7 @@ impl NoEcho {
 
 impl Drop for NoEcho {
     fn drop(&mut self) {
-        // A terminal that is gone shows nothing either.
+        // If the terminal is gone, there is nothing to restore.
         let _ = tcsetattr(io::stdin(), OptionalActions::Now, &self.0);
     }
 }

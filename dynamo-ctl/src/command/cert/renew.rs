@@ -38,12 +38,12 @@ pub(super) struct CertRenew {
     dry_run: bool,
 }
 
-/// The certificate in place of the one before.
+/// Machine-readable result of `cert renew`.
 #[derive(Debug, Serialize)]
 struct Renewed {
     certificate: PathBuf,
     key: PathBuf,
-    /// When the one before ends.
+    /// Expiry of the previous certificate.
     old_not_after: String,
     dry_run: bool,
     #[serde(flatten)]
@@ -117,20 +117,20 @@ impl CertRenew {
     }
 }
 
-/// Puts the new pair in place of the one before, which is kept beside it.
+/// Replaces the certificate and key, keeping the previous files as `*.old`.
 fn write(issued: &Issued, certificate: &Path, key: &Path) -> Result<(), Problem> {
     for path in [certificate, key] {
         if path.exists() {
             let mut old = path.as_os_str().to_owned();
             old.push(".old");
-            // The copy has the mode of what it is a copy of.
+            // `fs::copy` preserves the file mode.
             fs::copy(path, &old).map_err(|error| Problem::file("write", Path::new(&old), &error))?;
         }
     }
     Ok(issued.write(certificate, key)?)
 }
 
-/// Whether the authorities that lie there would refuse it, as they do before they were told of a new one.
+/// Whether the CA file would reject the certificate, as it does before a new CA has been distributed.
 fn is_not_believed_beside(issued: &Issued, ca: &Path, clock: &Clock) -> bool {
     let known = files::read_pem(ca).ok();
     known.is_some_and(|known| {

@@ -6,12 +6,12 @@ use dynamo_transport::{Clock, Identity, NotAnIdentity};
 
 use crate::prelude::*;
 
-/// A file that should be a certificate of somebody.
+/// The error for a file that is not a Dynamo certificate.
 pub(super) fn not_an_identity(file: &Path, error: &NotAnIdentity) -> Problem {
     Problem::usage(format!("{} contains no Dynamo identity", file.display())).because(error.to_string())
 }
 
-/// Says what a certificate is, or what became of it; the name is whose it is.
+/// Prints a certificate's description. `name` is its holder.
 pub(super) fn show(
     output: &mut Output,
     head: impl Serialize,
@@ -21,7 +21,7 @@ pub(super) fn show(
     output.fact("certificate", head, lines, name)
 }
 
-/// Whom a certificate speaks for, for programs.
+/// Machine-readable identity and validity of a certificate.
 #[derive(Debug, Serialize)]
 pub(super) struct CertificateForm {
     pub(super) role: &'static str,
@@ -33,7 +33,7 @@ pub(super) struct CertificateForm {
     pub(super) not_after: String,
     pub(super) valid: bool,
     pub(super) days_left: u64,
-    /// Names and addresses of machines that it carries.
+    /// Subject alternative names: host names and IP addresses.
     pub(super) san: Vec<String>,
 }
 

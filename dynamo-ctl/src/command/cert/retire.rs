@@ -23,13 +23,13 @@ pub(super) struct CertRetire {
     dry_run: bool,
 }
 
-/// What is left in the file.
+/// Machine-readable result of `cert retire`.
 #[derive(Debug, Serialize)]
 struct Retirement {
     certificate: PathBuf,
-    /// Who is believed by it.
+    /// The CA that remains trusted.
     authority: String,
-    /// Who was taken out.
+    /// The CAs that were removed.
     retired: Vec<String>,
     dry_run: bool,
 }
@@ -64,7 +64,7 @@ impl Verb for CertRetire {
     }
 }
 
-/// In one step, so that nobody reads half of it; what was there is kept.
+/// Replaces the file atomically, keeping the previous one as `*.old`.
 fn write(certificate: &Path, pem: &str) -> Result<(), Problem> {
     let beside = |ending: &str| {
         let mut path = certificate.as_os_str().to_owned();

@@ -119,7 +119,7 @@ impl CertRevoke {
     }
 }
 
-/// What is typed for consent: the node that would be locked out, else the serial number.
+/// The name to type as confirmation: the node that would be locked out, or else the serial number.
 fn at_stake(certificate: &RevokedCertificate, shown_by: &[Name]) -> Result<Name, Problem> {
     match shown_by.first() {
         Some(node) => Ok(node.clone()),
@@ -127,7 +127,7 @@ fn at_stake(certificate: &RevokedCertificate, shown_by: &[Name]) -> Result<Name,
     }
 }
 
-/// Whoever revokes the certificate in use locks the door behind himself.
+/// Refuses to revoke the profile's own certificate, which would lock the administrator out.
 fn refuse_own(certificate: &RevokedCertificate, own: Option<PathBuf>) -> Result<(), Problem> {
     let own = own.and_then(|file| identity_in(&file).ok());
     if own.is_some_and(|own| own.serial == certificate.serial) {
@@ -145,7 +145,7 @@ fn identity_in(file: &Path) -> Result<Identity, Problem> {
     })
 }
 
-/// A serial number as people copy it: with colons, in capitals, without its leading zeros.
+/// Normalises a serial number, which may have colons, upper-case digits or no leading zeros.
 fn serial(text: &str) -> Result<String, String> {
     let digits: String = text.chars().filter(|c| *c != ':').collect::<String>().to_ascii_lowercase();
     if !digits.is_empty() && digits.chars().all(|c| c.is_ascii_hexdigit()) {
@@ -155,17 +155,17 @@ fn serial(text: &str) -> Result<String, String> {
     }
 }
 
-/// What came of it, for programs.
+/// Machine-readable result of `cert revoke`.
 #[derive(Debug, Serialize)]
 struct Revocation {
     dry_run: bool,
     serial: String,
     holder: Option<String>,
-    /// Members that show it now.
+    /// The members that currently present the certificate.
     shown_by: Vec<String>,
-    /// Whether it was not revoked before.
+    /// False if the certificate was already revoked.
     changed: bool,
-    /// The version of the declared state that has it revoked; null: nothing was changed.
+    /// The metadata version that has the revocation; null if nothing changed.
     version: Option<u64>,
 }
 
@@ -218,7 +218,7 @@ impl Verb for CertListRevoked {
     }
 }
 
-/// A certificate that is believed no more.
+/// A revoked certificate.
 #[derive(Debug, Serialize)]
 pub(crate) struct RevokedForm {
     serial: String,

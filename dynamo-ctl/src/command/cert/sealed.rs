@@ -12,7 +12,7 @@ use crate::problem::Problem;
 const SEALED: &str = "ENCRYPTED PRIVATE KEY";
 const OPEN: &str = "PRIVATE KEY";
 
-/// scrypt's cost: 16 MiB and some tenths of a second for each guess. More memory than that other tools refuse.
+/// scrypt's cost: 16 MiB and a few tenths of a second per guess. Other tools reject higher memory costs.
 const LOG_N: u8 = 14;
 const BLOCKS: u32 = 8;
 const TIMES: u32 = 5;
@@ -30,7 +30,7 @@ pub(super) fn seal(key_pem: &str, passphrase: &Passphrase) -> Result<String, Pro
     let (_, key) = SecretDocument::from_pem(key_pem).map_err(|error| failed(&error))?;
     let cost = scrypt::Params::new(LOG_N, BLOCKS, TIMES, 32).map_err(|error| failed(&error))?;
     let scheme = pbes2::Parameters::scrypt_aes256cbc(cost, &salt, &start).map_err(|error| failed(&error))?;
-    // Without the public key, which other tools do not expect in there, and which follows from the private one.
+    // Omit the public key: other tools do not expect it, and it can be derived from the private key.
     let plain = PrivateKeyInfo::from_der(key.as_bytes()).map_err(|error| failed(&error))?;
     let plain = PrivateKeyInfo { public_key: None, ..plain };
     let plain = SecretDocument::try_from(plain).map_err(|error| failed(&error))?;
@@ -63,7 +63,7 @@ mod tests {
 
     use super::*;
 
-    /// A file from Windows once made its mark a part of the passphrase; who types the same words later is to get in.
+    /// A key whose passphrase came from a file with a byte order mark must open with the typed passphrase.
     #[test]
     fn a_key_opens_with_what_somebody_sees_of_the_passphrase() {
         let authority = Authority::create(ClusterId(7), Window::days_from(1_700_000_000, 30)).unwrap();

@@ -71,7 +71,7 @@ impl<T> Reports<T> {
         self.failures.iter().map(|(name, _)| name.clone()).collect()
     }
 
-    /// The end of a command that has printed what it got.
+    /// The command's result after printing the reports: a partial failure if any node did not respond.
     pub(in crate::command) fn exit(&self) -> Result<Exit, Stop> {
         let Some((_, first)) = self.failures.first() else { return Ok(Exit::Ok) };
         let error = format!("the result omits the clients of {}", few(&self.silent(), 5));

@@ -112,7 +112,7 @@ impl ClusterInit {
         self.buckets.iter().filter(|name| name.as_str() != "default" && seen.insert(*name)).cloned().collect()
     }
 
-    /// Who each of the nodes is.
+    /// Resolves each node argument to an address and an identity.
     async fn find(&self, app: &mut App) -> Result<Vec<(SocketAddr, Whoami)>, Stop> {
         let mut found = Vec::new();
         let named: Vec<&String> = self.nodes.iter().filter(|node| !node.contains(':')).collect();
@@ -129,7 +129,7 @@ impl ClusterInit {
     }
 }
 
-/// What to do where it is not known whether a cluster was created: there is no key yet that could be read.
+/// Rewords an unknown outcome: the usual advice to read the key does not apply to bootstrap.
 fn not_known(error: ClientError) -> Problem {
     let mut problem = Problem::from(error);
     if problem.outcome == StateAfter::Unknown {
@@ -141,7 +141,7 @@ fn not_known(error: ClientError) -> Problem {
     problem
 }
 
-/// The nodes that the profile lists and that answer.
+/// The profile's nodes that respond.
 async fn of_profile(observer: &Observer) -> Vec<(SocketAddr, Whoami)> {
     let answers = observer.whoami_of_all(observer.addresses()).await;
     answers.into_iter().filter_map(|(address, answer)| answer.ok().map(|whoami| (address, whoami))).collect()
@@ -162,7 +162,7 @@ fn by_name(name: &str, listed: &[(SocketAddr, Whoami)]) -> Result<(SocketAddr, W
     })
 }
 
-/// The node at an address; a host may have several, of which one answers.
+/// Identifies the node at `host:port`, using the first of the host's addresses that responds.
 async fn at_address(node: &str, observer: &Observer) -> Result<(SocketAddr, Whoami), Stop> {
     let addresses = resolve(&[node.to_owned()]).await?;
     let mut failed = None;
@@ -176,7 +176,7 @@ async fn at_address(node: &str, observer: &Observer) -> Result<(SocketAddr, Whoa
     Err(failed.map_or_else(|| Problem::usage(format!("cannot resolve `{node}`")), Problem::from).into())
 }
 
-/// Where to send it, and the members, if a cluster can be made of these nodes.
+/// Checks that the nodes can form a cluster. Returns the address to send the request to, and the members.
 fn checked(
     found: Vec<(SocketAddr, Whoami)>,
     quorum: Quorum,
@@ -220,7 +220,7 @@ fn checked(
     first.map(|first| (first, members)).ok_or_else(|| Problem::usage("no nodes given"))
 }
 
-/// What is created, for programs.
+/// Machine-readable result of `cluster init`.
 #[derive(Debug, Serialize)]
 struct Created {
     cluster: String,
@@ -235,7 +235,6 @@ struct Created {
     ring_version: Option<u64>,
 }
 
-/// A first member.
 #[derive(Debug, Serialize)]
 pub(crate) struct FirstMember {
     name: String,

@@ -189,7 +189,7 @@ impl ClusterSet {
     }
 }
 
-/// Whether this cluster can be so.
+/// Validates the settings against the replication factor and the buckets' value size limits.
 fn check(after: ClusterSettings, map: &ClusterMap) -> Result<(), Problem> {
     let wrong = |error: String| Problem::new(Exit::Usage, "bad-setting", error);
     map.quorum.with(Some(after.r), Some(after.w)).map_err(|error| {
@@ -214,12 +214,12 @@ fn value_max(text: &str) -> Result<u64, String> {
     }
 }
 
-/// What becomes different.
+/// Machine-readable result of `cluster set`.
 #[derive(Debug, Serialize)]
 struct SettingsChange {
     dry_run: bool,
     changed: bool,
-    /// The version of the declared state that has it so; null: nothing was changed.
+    /// The metadata version that has the change; null if nothing changed.
     version: Option<u64>,
     before: SettingsForm,
     after: SettingsForm,
@@ -236,7 +236,7 @@ impl SettingsChange {
     }
 }
 
-/// Says beside the result what people regret not to have known.
+/// Warns about consequences of the change that are easy to overlook.
 fn warn(output: &mut Output, before: ClusterSettings, after: ClusterSettings, change: &SettingsChange) {
     if let Some(warning) = change.after.warning() {
         output.note(&warning);

@@ -31,7 +31,7 @@ impl Verb for ClusterShow {
     }
 }
 
-/// The declared state, for programs.
+/// Machine-readable cluster metadata.
 #[derive(Debug, Serialize)]
 struct Declared {
     cluster: String,
@@ -47,16 +47,16 @@ struct Declared {
     value_bytes_max: u64,
     siblings_max: u32,
     partitions: u32,
-    /// How fast transfers may go; zero bytes a second: no limit.
+    /// A rate of 0 bytes per second means unlimited.
     transfer_limits: Limits,
     /// Null until the upgrade to protocol 3 is finished.
     background: Option<BackgroundSettings>,
     buckets: Vec<DeclaredBucket>,
-    /// Certificates that are believed no more.
+    /// Revoked certificates.
     revoked: Vec<RevokedForm>,
 }
 
-/// How fast transfers may go.
+/// Transfer rate and concurrency limits.
 #[derive(Debug, Serialize)]
 struct Limits {
     bytes_per_second: u64,
@@ -64,7 +64,7 @@ struct Limits {
     is_paused: bool,
 }
 
-/// A bucket; what is not given is the cluster's.
+/// A bucket's settings. Null fields are inherited from the cluster.
 #[derive(Debug, Serialize)]
 struct DeclaredBucket {
     name: String,
@@ -75,12 +75,11 @@ struct DeclaredBucket {
     durability: Option<Durability>,
     conflict_policy: ConflictPolicy,
     value_bytes_max: Option<u64>,
-    /// Null: values stay.
+    /// Null if values do not expire.
     time_to_live_ms: Option<u64>,
     siblings_max: Option<u32>,
 }
 
-/// A member.
 #[derive(Debug, Serialize)]
 struct MemberRow {
     name: String,
@@ -178,7 +177,7 @@ fn document(
     Document { kind: "cluster", head, lines, items }
 }
 
-/// A bucket in one line: its name, and what it does not have from the cluster.
+/// Formats a bucket's name and overrides on one line.
 fn for_people(bucket: &Bucket) -> String {
     let own = [
         bucket.r.map(|r| format!("R={r}")),

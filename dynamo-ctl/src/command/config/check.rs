@@ -12,17 +12,16 @@ use crate::prelude::*;
 #[derive(Debug, Args)]
 pub(super) struct ConfigCheck {}
 
-/// Something that is wrong.
+/// A problem in the configuration file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 struct Finding {
     file: String,
-    /// Counted from 1; null: it is not there at all.
+    /// One-based; null if the file has no corresponding line.
     line: Option<usize>,
     profile: Option<Name>,
     what: String,
 }
 
-/// All of it.
 #[derive(Debug, Serialize)]
 struct CheckHead {
     file: String,
@@ -36,7 +35,7 @@ impl Verb for ConfigCheck {
         &["dynamo-ctl config check", "dynamo-ctl config check --config ./config.toml -o json"];
 
     async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
-        // A file that cannot be understood is told with its line by whoever reads it.
+        // The loader reports syntax errors itself, with their line numbers.
         let profiles = app.profiles()?;
         let path = profiles.path().to_owned();
         let text = files::read_text(&path).map_err(|error| Problem::file("read", &path, &error))?;
@@ -82,7 +81,7 @@ fn findings(profiles: &Profiles, path: &Path, text: &str) -> Vec<Finding> {
     all
 }
 
-/// What is wrong with a profile: at which key, and what.
+/// Returns a profile's problems as `(key, message)` pairs.
 fn wrongs(profile: &Profile) -> Vec<(&'static str, String)> {
     let mut wrongs = Vec::new();
     if profile.addresses.is_empty() {
@@ -115,7 +114,8 @@ fn wrongs(profile: &Profile) -> Vec<(&'static str, String)> {
     wrongs
 }
 
-/// Where a key of a profile stands, else the profile's own line; without a profile: where a key stands before all of them.
+/// The line number of a profile's key, or else of the profile's header. Without a profile, finds a top-level
+/// key.
 fn line_of(text: &str, profile: Option<&Name>, key: &str) -> Option<usize> {
     let opens = |line: &str, heading: &str| {
         let name = line.trim().strip_prefix('[').and_then(|rest| rest.split(']').next());

@@ -1,4 +1,4 @@
-//! `config show`: flag over environment over file.
+//! `config show`: prints the effective settings and their origins.
 
 use std::borrow::Cow;
 
@@ -16,7 +16,6 @@ pub(super) struct ConfigShow {
     origin: bool,
 }
 
-/// One setting.
 #[derive(Debug, Serialize)]
 struct Setting {
     name: Cow<'static, str>,

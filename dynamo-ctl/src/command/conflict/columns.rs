@@ -1,10 +1,10 @@
-//! Blocks of lines side by side, as many as fit a width, the others below.
+//! Lays out blocks of text in columns, wrapping those that do not fit the width.
 
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
 use crate::text::padded;
 
-/// Narrower than this nothing can be read.
+/// The minimum readable column width.
 const COLUMN_MIN: usize = 24;
 
 /// The blocks side by side. The first line of a block is its title.
@@ -22,7 +22,7 @@ pub(super) fn side_by_side(blocks: &[Vec<String>], width: usize, bar: &str) -> V
     lines
 }
 
-/// One row of blocks, each as wide as its longest line, and no wider than this.
+/// Formats one row of blocks. Each is as wide as its longest line, up to `width_max`.
 fn band_of(blocks: &[Vec<String>], width_max: usize, bar: &str) -> Vec<String> {
     let blocks: Vec<Vec<String>> =
         blocks.iter().map(|block| block.iter().map(|line| cut(line, width_max)).collect()).collect();

@@ -11,26 +11,26 @@ use shared::wire::client::{ClockEntry, Got};
 use crate::form::clock::{EntryForm, clock_for_people};
 use crate::form::sibling::SiblingForm;
 
-/// What lines are drawn with.
+/// The characters used to draw the graph.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Glyphs {
     only: &'static str,
     first: &'static str,
     middle: &'static str,
     last: &'static str,
-    /// Between blocks that stand side by side.
+    /// The column separator.
     pub(super) bar: &'static str,
 }
 
-/// Box characters.
+/// Unicode box-drawing characters.
 const BOXES: Glyphs =
     Glyphs { only: "──▶", first: "┬─▶", middle: "├─▶", last: "└─▶", bar: "│" };
 
-/// What every terminal has.
+/// The fallback for terminals without Unicode.
 const ASCII: Glyphs = Glyphs { only: "-->", first: "+->", middle: "+->", last: "+->", bar: "|" };
 
 impl Glyphs {
-    /// The pen for a terminal of this environment: box characters where the locale is UTF-8 and the terminal is not dumb.
+    /// Chooses box-drawing characters if the locale is UTF-8 and `TERM` is not `dumb`.
     pub(super) fn of(variable: impl Fn(&str) -> Option<String>) -> Self {
         let given = |name: &str| variable(name).filter(|value| !value.is_empty());
         let is_dumb = given("TERM").is_some_and(|term| term == "dumb");
@@ -42,21 +42,20 @@ impl Glyphs {
         if is_utf8 && !is_dumb { BOXES } else { ASCII }
     }
 
-    /// The pen for this process.
+    /// Chooses glyphs from the process environment.
     pub(super) fn of_process() -> Self {
         Self::of(|name| std::env::var(name).ok())
     }
 }
 
-/// What is known and is there no more, because it was replaced or has expired: the newest write of each actor, where that is none
-/// of the siblings.
+/// The writes known to be replaced or expired: each actor's newest write, unless it is one of the siblings.
 pub(super) fn replaced(got: &Got, form: impl Fn(&ClockEntry) -> EntryForm) -> Vec<EntryForm> {
     let dot = |entry: &ClockEntry| (entry.actor, entry.counter);
     let dots: BTreeSet<(u64, u64)> = got.siblings.iter().map(|sibling| dot(&sibling.dot)).collect();
     got.clock.iter().filter(|entry| !dots.contains(&dot(entry))).map(form).collect()
 }
 
-/// The graph, line by line.
+/// Renders the graph as lines of text.
 pub(super) fn graph(replaced: &[EntryForm], siblings: &[SiblingForm], pen: Glyphs) -> Vec<String> {
     let (of_nothing, of_past): (Vec<&SiblingForm>, Vec<&SiblingForm>) =
         siblings.iter().partition(|sibling| sibling.circumstances.blind);
@@ -74,10 +73,10 @@ pub(super) fn graph(replaced: &[EntryForm], siblings: &[SiblingForm], pen: Glyph
     lines
 }
 
-/// What a write without a context descends from.
+/// The ancestor label of writes without a context.
 const NOTHING: &str = "[]";
 
-/// What those with a context descend from: what is known to be replaced, and whatever else was.
+/// The ancestor label of writes with a context: the known replaced versions, and `...` for any others.
 fn past(replaced: &[EntryForm]) -> String {
     let known: String = replaced.iter().map(|entry| entry.for_people() + ", ").collect();
     format!("[{known}...]")

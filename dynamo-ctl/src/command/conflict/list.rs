@@ -44,12 +44,11 @@ pub(super) struct ConflictList {
     null: bool,
 }
 
-/// What belongs to all of them.
 #[derive(Debug, Serialize)]
 struct ConflictsHead {
-    /// Null: all of them.
+    /// Null for all buckets.
     bucket: Option<Name>,
-    /// Whether --limit left any out.
+    /// Whether --limit truncated the list.
     has_more: bool,
     partitions_missing: u32,
     nodes_missing: Vec<String>,
@@ -121,7 +120,7 @@ impl ConflictList {
         (!self.all_buckets && !is_overview).then(|| self.named_bucket())
     }
 
-    /// Where an earlier list ended.
+    /// The position given by --after.
     fn after(&self, surveyor: &Surveyor) -> Result<Option<(BucketId, Key)>, Problem> {
         let Some(key) = &self.after else { return Ok(None) };
         let key = self.conditions.key_encoding.key(key);
@@ -129,7 +128,7 @@ impl ConflictList {
         Ok(Some((surveyor.bucket(&self.named_bucket())?, key)))
     }
 
-    /// Prints them as they come.
+    /// Prints conflicts as they arrive.
     async fn pass_on(
         &self,
         survey: &mut Survey<'_>,
@@ -154,7 +153,7 @@ impl ConflictList {
         Ok(output.flush()?)
     }
 
-    /// Prints them once all of them have come. Where they are sorted, those count that are then the first.
+    /// Collects the conflicts, then prints them. --limit applies after sorting.
     async fn collect(
         &self,
         mut survey: Survey<'_>,
@@ -180,7 +179,7 @@ impl ConflictList {
             partitions_missing: coverage.missing,
             nodes_missing: coverage.silent_names(),
         };
-        // From a place in another order nobody can go on.
+        // --after can resume only a list in token order.
         let last = items.last().filter(|_| has_more && !is_sorted).cloned();
         if output.format() == Format::Name {
             items.iter().try_for_each(|item| keys.print(output, &item.written))?;
@@ -198,7 +197,7 @@ impl ConflictList {
         Ok(exit)
     }
 
-    /// Says that there are more, and how to go on from the last one.
+    /// Notes that the list was truncated, and how to continue it.
     fn say_more(&self, output: &mut Output, last: Option<&ConflictForm>) {
         let limit = self.limit.unwrap_or_default();
         let go_on = last.map_or_else(String::new, |last| {
@@ -215,7 +214,7 @@ impl ConflictList {
     }
 }
 
-/// How many are listed, and whether that is all of them.
+/// Summarises how many keys are listed, and whether there are more.
 fn in_words(listed: usize, has_more: bool) -> String {
     match listed {
         _ if has_more => format!("more than {} siblings", have(listed)),

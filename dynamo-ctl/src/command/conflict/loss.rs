@@ -3,15 +3,15 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-/// Digits that every 64-bit float keeps.
+/// Significant decimal digits that an `f64` always preserves.
 const DIGITS_MAX: usize = 15;
 
-/// What would be lost.
+/// Information that parsing and serializing would lose.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Loss {
-    /// This number would come back as another one.
+    /// This number would lose precision.
     Number(String),
-    /// This name stands twice in an object, and one value would be left.
+    /// This field occurs twice in an object, and only one value would survive.
     Name(String),
 }
 
@@ -26,9 +26,9 @@ impl fmt::Display for Loss {
     }
 }
 
-/// The first thing that this JSON text would lose.
+/// Finds the first loss in a JSON text.
 pub(super) fn loss(json: &[u8]) -> Option<Loss> {
-    // The names of every object that is open.
+    // The field names seen in each enclosing object.
     let mut open = Vec::<BTreeSet<String>>::new();
     let mut rest = json;
     while let Some((byte, after)) = rest.split_first() {

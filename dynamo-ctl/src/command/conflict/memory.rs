@@ -12,39 +12,39 @@ use shared::key::Key;
 use shared::token::Token;
 use shared::wire::conflict::ConflictNote;
 
-/// Most bytes that are remembered, about.
+/// Approximate memory limit for tracked conflicts.
 const BYTES_MAX: usize = 64 << 20;
 
-/// About what a conflict takes beside its key.
+/// Approximate size of a tracked conflict, excluding its key.
 const ENTRY_BYTES: usize = 160;
 
-/// What happened to a conflict.
+/// How a conflict changed between polls.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum TransitionKind {
-    /// It was there in the beginning.
+    /// Present at the first poll.
     Existing,
-    /// It was not there before.
+    /// New since the previous poll.
     Arisen,
-    /// It has other siblings than before.
+    /// The siblings differ from the previous poll.
     Changed,
-    /// It is there no more.
+    /// The key no longer has siblings.
     Resolved,
 }
 
-/// Something that happened. Who knows of it is told by the place in the list of nodes of the last look.
+/// A change to one conflict. Reporting nodes are identified by their index in the latest poll's node list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Transition {
     pub(super) what: TransitionKind,
     pub(super) conflict: KnownConflict,
 }
 
-/// Conflicts in the order of the ring.
+/// The conflicts of the latest poll, in token order.
 #[derive(Debug, Default)]
 pub(super) struct Memory {
     seen: Vec<Seen>,
     is_full: bool,
-    /// Whether there was a look before.
+    /// Whether at least one poll has completed.
     has_begun: bool,
 }
 
@@ -55,7 +55,7 @@ struct Seen {
     key: Key,
     note: ConflictNote,
     by: Vec<NodeId>,
-    /// Whether it has fitted what is watched for, and was told of.
+    /// Whether the conflict has matched the filters at some point, and so was reported.
     is_followed: bool,
 }
 
@@ -81,18 +81,18 @@ impl Seen {
     }
 }
 
-/// How much a note tells of.
+/// Orders conflict notes by how complete they are.
 fn fullness(note: &ConflictNote) -> (u32, u64) {
     (note.siblings, note.newest_ms)
 }
 
 impl Memory {
-    /// Whether there was more than could be remembered at the last look.
+    /// Whether the latest poll hit the memory limit.
     pub(super) fn is_full(&self) -> bool {
         self.is_full
     }
 
-    /// Begins a look.
+    /// Starts a poll.
     pub(super) fn look(&mut self) -> Look<'_> {
         let before = std::mem::take(&mut self.seen);
         self.is_full = false;
@@ -107,20 +107,21 @@ impl Memory {
     }
 }
 
-/// A look at everything, in the order of the ring.
+/// A poll in progress. Conflicts must be fed to it in token order.
 pub(super) struct Look<'a> {
     memory: &'a mut Memory,
     before: std::iter::Peekable<std::vec::IntoIter<Seen>>,
-    /// What nobody has told of this time.
+    /// Tracked conflicts that no node reported in this poll.
     gone: Vec<Seen>,
-    /// What was told of with less than before, as it was: its place in the memory.
+    /// Conflicts reported with fewer or older siblings: the index in the tracker, the old entry and the new
+    /// report.
     lessened: Vec<(usize, Seen, KnownConflict)>,
     happened: Vec<Transition>,
     bytes: usize,
 }
 
 impl Look<'_> {
-    /// The next conflict that is told of, and whether it is one that is watched for; `false`: there is no room for more.
+    /// Records the next conflict, given whether it matches the filters. Returns false at the memory limit.
     pub(super) fn see(&mut self, next: KnownConflict, nodes: &[NodeId], fits: bool) -> bool {
         let by = next.known.iter().filter_map(|(number, _)| nodes.get(*number).copied()).collect();
         let (token, bucket, key, note) = (next.token, next.bucket, next.key.clone(), next.note);
@@ -152,13 +153,14 @@ impl Look<'_> {
         true
     }
 
-    /// What happened since the look before, these nodes not having been heard to their end.
+    /// Returns the changes since the previous poll, given the nodes whose responses were missing or
+    /// incomplete.
     pub(super) fn end(mut self, silent: &BTreeSet<NodeId>) -> Vec<Transition> {
         if !self.memory.is_full {
             self.gone.extend(self.before);
         }
         for (place, old, next) in self.lessened {
-            // Whoever knew of more may be the one who was not heard.
+            // The missing siblings may be on a node that did not respond.
             let is_unsure = old.by.iter().any(|node| silent.contains(node));
             match self.memory.seen.get_mut(place) {
                 Some(seen) if is_unsure => *seen = old,
@@ -187,7 +189,7 @@ mod tests {
 
     const NODES: [NodeId; 2] = [NodeId(1), NodeId(2)];
 
-    /// A conflict that these nodes know of, by their places.
+    /// A conflict reported by the nodes with these indexes.
     fn conflict(key: &str, siblings: u32, by: &[usize]) -> KnownConflict {
         let (bucket, key) = (BucketId(1), Key::new(key.to_owned()).unwrap());
         let cause = Cause::NoContext;
@@ -196,7 +198,7 @@ mod tests {
         KnownConflict { token: Token::of(bucket, &key), bucket, key, note, known }
     }
 
-    /// What happens when these are there, and these nodes are silent.
+    /// Runs one poll with the given conflicts and unresponsive nodes, and returns its transitions.
     fn look(
         memory: &mut Memory,
         there: Vec<KnownConflict>,
@@ -205,7 +207,7 @@ mod tests {
         look_for(memory, there, silent, 2)
     }
 
-    /// The same where only those with so many siblings are watched for.
+    /// Runs one poll that filters by a minimum number of siblings.
     fn look_for(
         memory: &mut Memory,
         mut there: Vec<KnownConflict>,

@@ -9,17 +9,17 @@ use shared::wire::trace::{Trace, TraceEvent, TraceStep, TracedAnswer};
 use crate::form::sibling::SiblingForm;
 use crate::prelude::*;
 
-/// What a replica holds, by the replica: the dots of its siblings.
+/// The dots of the siblings that each replica holds.
 pub(super) type Holdings = BTreeMap<NodeId, Vec<(u64, u64)>>;
 
-/// A key as it was read.
+/// The result of reading a key.
 pub(super) struct Reading {
     pub(super) got: Got,
-    /// `None`: nobody could tell.
+    /// `None` if the read could not be traced.
     pub(super) holdings: Option<Holdings>,
 }
 
-/// Reads a key with an account of which replica holds what; where that cannot be had, without it.
+/// Reads a key with tracing, to learn which replica holds each sibling. Falls back to a plain read.
 pub(super) async fn traced(
     client: &Client,
     bucket: &Name,
@@ -40,7 +40,7 @@ pub(super) async fn traced(
     Ok(Reading { got, holdings: None })
 }
 
-/// What each replica answered; an owner that answered twice is taken at its last word.
+/// Extracts each replica's dots from a trace. If a replica responded twice, its last response wins.
 fn holdings(events: &[TraceEvent]) -> Holdings {
     let answered = events.iter().filter_map(|event| match &event.step {
         TraceStep::Answered { dots, .. } => Some((event.node, dots.iter().map(dot).collect())),
@@ -54,7 +54,7 @@ fn dot(entry: &ClockEntry) -> (u64, u64) {
 }
 
 impl Reading {
-    /// The siblings in the shape that is printed.
+    /// Converts the siblings to output rows.
     pub(super) fn forms(&self, map: &ClusterMap) -> Vec<SiblingForm> {
         let mut forms = SiblingForm::all(&self.got.siblings, map);
         if let Some(holdings) = &self.holdings {

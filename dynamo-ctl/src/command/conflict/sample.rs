@@ -1,4 +1,4 @@
-//! A key with siblings for tests, and what the conflict index says of one.
+//! Test fixtures: a key with siblings, and its conflict index entry.
 
 use shared::context::Context;
 use shared::id::NodeId;
@@ -12,7 +12,7 @@ use crate::form::sample::NOON_MS;
 use crate::text::JsonBytes;
 use crate::units::moment;
 
-/// So many siblings, each by a node of its own, each a second younger than the one before.
+/// A read result with one sibling per value, written by different nodes one second apart.
 pub(crate) fn got(values: &[Option<&[u8]>]) -> Got {
     let dot = |number: u64| ClockEntry {
         actor: number,

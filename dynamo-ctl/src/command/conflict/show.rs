@@ -18,7 +18,7 @@ use crate::form::sibling::SiblingForm;
 use crate::prelude::*;
 use crate::text::preview;
 
-/// How wide it may be where there is no terminal.
+/// The output width without a terminal.
 const WIDTH: usize = 100;
 
 /// Show the siblings of a key side by side.
@@ -47,34 +47,34 @@ pub(super) struct ConflictShow {
     read: ReadArgs,
 }
 
-/// What belongs to the key.
+/// The fields that describe the key as a whole.
 #[derive(Debug, Serialize)]
 struct SiblingsHead {
     #[serde(flatten)]
     whereabouts: KeyLocation,
     siblings: usize,
-    /// Null: there is no conflict.
+    /// Null if there is no conflict.
     cause: Option<Cause>,
-    /// Since when there is one.
+    /// When the conflict arose.
     since: Option<String>,
     context: String,
     replicas: u8,
     clock: Vec<EntryForm>,
-    /// The newest writes of those actors whose newest write was replaced, or has expired.
+    /// Each actor's newest write, if that write was replaced or has expired.
     replaced: Vec<EntryForm>,
-    /// What each replica holds; null: not known.
+    /// The versions on each replica; null if unknown.
     holdings: Option<Vec<Holding>>,
-    /// Owners that did not say what they hold; null: not known.
+    /// Owners that did not respond; null if unknown.
     silent: Option<Vec<String>>,
 }
 
-/// What a replica holds.
+/// The versions on one replica.
 #[derive(Debug, Serialize)]
 struct Holding {
     node: String,
-    /// Which of the siblings.
+    /// One-based sibling numbers.
     siblings: Vec<usize>,
-    /// How many versions that another replica knows to be replaced.
+    /// The number of versions that another replica knows to be superseded.
     replaced: usize,
 }
 
@@ -157,7 +157,7 @@ impl ConflictShow {
         Ok(())
     }
 
-    /// The values, each below the number and the dot of its sibling.
+    /// Renders each value under its sibling's number and dot.
     fn blocks(&self, forms: &[SiblingForm], values: &[Option<&[u8]>]) -> Vec<Vec<String>> {
         let block = |(form, value): (&SiblingForm, Option<&[u8]>)| {
             let mut block = vec![format!("#{} {}", form.sibling, form.dot.for_people())];
@@ -224,7 +224,7 @@ fn lines(bucket: &Name, key: &Key, got: &Got, head: &SiblingsHead) -> Vec<String
     ]
 }
 
-/// Replicas that do not hold what the others do, and those of which nobody knows.
+/// Notes about replicas that lack siblings or did not respond.
 fn remarks(head: &SiblingsHead) -> Vec<String> {
     let all = head.siblings;
     let behind = head.holdings.iter().flatten().filter(|holding| holding.siblings.len() < all);

@@ -23,7 +23,7 @@ pub(super) struct ConflictStats {
     conditions: Conditions,
 }
 
-/// So many of them.
+/// Totals for a group of conflicts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 struct Tally {
     keys: u64,
@@ -52,7 +52,7 @@ impl From<&ConflictForm> for Tally {
     }
 }
 
-/// All of them, and each kind. Within a table they come in the order of its keys.
+/// Overall totals and their breakdowns. Rows are printed in the order of the map keys.
 #[derive(Debug, Default)]
 struct Count {
     total: Tally,
@@ -63,7 +63,7 @@ struct Count {
     known_in_part: u64,
 }
 
-/// The upper bounds of the classes of age, in milliseconds, and their names.
+/// Age classes: the exclusive upper bound in milliseconds, and the label.
 const AGES: [(u64, &str); 5] = [
     (60_000, "under 1m"),
     (3_600_000, "1m to 1h"),
@@ -72,7 +72,7 @@ const AGES: [(u64, &str); 5] = [
     (u64::MAX, "7d and more"),
 ];
 
-/// The largest of the classes of how many siblings, and their names.
+/// Sibling count classes: the inclusive upper bound, and the label.
 const SIBLINGS: [(u32, &str); 6] =
     [(2, "2"), (3, "3"), (7, "4 to 7"), (15, "8 to 15"), (31, "16 to 31"), (u32::MAX, "32 and more")];
 
@@ -118,7 +118,7 @@ impl Count {
     }
 }
 
-/// One kind.
+/// One category of a breakdown.
 #[derive(Debug, Serialize)]
 struct StatsRow {
     by: &'static str,
@@ -143,12 +143,11 @@ impl Item for StatsRow {
     }
 }
 
-/// What belongs to all of it.
 #[derive(Debug, Serialize)]
 struct StatsHead {
     #[serde(flatten)]
     total: Tally,
-    /// Keys that not all of their owners know to have siblings.
+    /// Conflicts that only some of the key's owners report.
     known_in_part: u64,
     partitions_missing: u32,
     nodes_missing: Vec<String>,
@@ -184,7 +183,8 @@ impl Verb for ConflictStats {
     }
 }
 
-/// Of those who are silent, nobody knows what they know of.
+/// The summary lines. Partly reported conflicts are mentioned only if every node responded, since the count
+/// is meaningless otherwise.
 fn lines(counted: &Count, all_told: bool) -> Vec<String> {
     let Count { total, known_in_part, .. } = counted;
     if total.keys == 0 {

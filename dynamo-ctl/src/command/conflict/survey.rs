@@ -15,13 +15,13 @@ use crate::prelude::*;
 use crate::text::KeyEncoding;
 use crate::units::duration;
 
-/// How long one node is waited for, unless --timeout says otherwise: a dead one holds up the answers of the others.
+/// The per-node timeout without --timeout. It is short because a dead node stalls the merged stream.
 const PAGE_MAX: Duration = Duration::from_secs(3);
 
-/// How many names of nodes are told in one line.
+/// Maximum node names in one message.
 const NAMES_TOLD_MAX: usize = 5;
 
-/// Fewer are no conflict.
+/// The fewest siblings that make a conflict.
 const SIBLINGS_MIN: u32 = 2;
 
 /// Conflict filters.
@@ -45,7 +45,7 @@ pub(super) struct Conditions {
 }
 
 impl Conditions {
-    /// What nodes are asked.
+    /// Builds the query to send to the nodes.
     pub(super) fn asked(&self, bucket: Option<BucketId>, now_ms: u64) -> Result<ConflictsAsked, Problem> {
         let wrong = |wrong| Problem::usage("invalid prefix").because(wrong);
         let prefix = self.key_encoding.decode(&self.prefix).map_err(wrong)?;
@@ -63,12 +63,12 @@ impl Conditions {
 }
 
 impl Conditions {
-    /// Everything that this may ever be said of: how old a conflict is and how many siblings it has changes while it is there.
+    /// Drops the filters on age and sibling count, which change over a conflict's lifetime.
     pub(super) fn at_any_time(&self) -> Self {
         Self { older_than: None, newer_than: None, siblings_min: SIBLINGS_MIN, ..self.clone() }
     }
 
-    /// Whether a conflict of which this is known is one of those now.
+    /// Whether a conflict currently matches the filters on age and sibling count.
     pub(super) fn fit(&self, note: &ConflictNote, now_ms: u64) -> bool {
         let age_ms = now_ms.saturating_sub(note.since_ms);
         note.siblings >= self.siblings_min
@@ -77,19 +77,19 @@ impl Conditions {
     }
 }
 
-/// The members of the cluster, ready to be asked.
+/// Queries the conflict indexes of all members.
 pub(super) struct Surveyor {
     pub(super) map: ClusterMap,
     observer: Observer,
     nodes: Vec<NodeId>,
     addresses: Vec<SocketAddr>,
-    /// How the nodes see each other, where anybody told.
+    /// Peer liveness, if any node reported it.
     view: Option<ClusterView>,
     page_max: Duration,
 }
 
 impl Surveyor {
-    /// Finds out who the members are.
+    /// Discovers the members.
     pub(super) async fn new(app: &mut App) -> Result<Self, Stop> {
         let page_max = if app.origin("timeout") == Origin::Default { PAGE_MAX } else { app.timeout() };
         let observer = app.observer().await?;
@@ -100,7 +100,7 @@ impl Surveyor {
         Ok(Self { map, observer: observer.with_timeout(page_max), nodes, addresses, view, page_max })
     }
 
-    /// Finds out who the members are now: from one of those that were, or from an address of the profile.
+    /// Refreshes the member list from any known member or profile address.
     pub(super) async fn refresh(&mut self) -> Result<(), Problem> {
         let mut known = self.addresses.clone();
         known.extend(self.observer.addresses().iter().filter(|seed| !self.addresses.contains(seed)));
@@ -115,13 +115,13 @@ impl Surveyor {
         Ok(())
     }
 
-    /// The id of a bucket.
+    /// Resolves a bucket name to its id.
     pub(super) fn bucket(&self, name: &Name) -> Result<BucketId, Problem> {
         let known = self.map.bucket_named(name).map(|(id, _)| id);
         known.ok_or_else(|| unknown_bucket(&self.map, name))
     }
 
-    /// Asks all of them; whoever others see down is not waited for as long.
+    /// Starts a query of all members, with a shorter timeout for those that their peers consider down.
     pub(super) fn survey(&self, asked: &ConflictsAsked) -> Survey<'_> {
         let liveness = |node: NodeId| self.view.as_ref().and_then(|view| census::liveness(view, node));
         let patience = |node: &NodeId| census::patience(liveness(*node), self.page_max);
@@ -130,7 +130,7 @@ impl Surveyor {
         Survey { of: self, stream: self.observer.conflicts_of_each(&each, asked) }
     }
 
-    /// The members, in the order in which they are asked.
+    /// The members, in query order.
     pub(super) fn nodes(&self) -> &[NodeId] {
         &self.nodes
     }
@@ -154,25 +154,25 @@ fn members(map: &ClusterMap) -> (Vec<NodeId>, Vec<SocketAddr>) {
     map.members.iter().map(|(node, member)| (*node, member.address)).unzip()
 }
 
-/// What the members tell.
+/// The merged stream of the members' conflicts.
 pub(super) struct Survey<'a> {
     of: &'a Surveyor,
     stream: ConflictStream,
 }
 
 impl Survey<'_> {
-    /// The next key with siblings, in the order of the ring.
+    /// The next key with siblings, in token order.
     pub(super) async fn next(&mut self) -> Option<KnownConflict> {
         self.stream.next().await
     }
 
-    /// The same in the shape that is printed.
+    /// The next conflict as an output row.
     pub(super) async fn next_form(&mut self, encoding: KeyEncoding, now_ms: u64) -> Option<ConflictForm> {
         let next = self.stream.next().await?;
         Some(ConflictForm::new(&next, &self.of.map, &self.of.nodes, encoding, now_ms))
     }
 
-    /// Who has told everything, and who has not.
+    /// Ends the survey, and reports which nodes responded in full.
     pub(super) fn end(self) -> Coverage {
         let (partitions, nodes) = (self.of.map.partitions.count(), self.of.nodes.len());
         let mut coverage = Coverage { partitions, nodes, ..Coverage::default() };
@@ -197,39 +197,39 @@ impl Survey<'_> {
     }
 }
 
-/// A node that has not told everything.
+/// A node whose response was missing or incomplete.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Silent {
     pub(super) name: String,
     why: String,
 }
 
-/// How much of the cluster was asked.
+/// How much of the cluster a survey covered.
 #[derive(Debug, Default)]
 pub(super) struct Coverage {
     partitions: u32,
-    /// How many were asked.
+    /// The number of nodes queried.
     nodes: usize,
-    /// Partitions none of whose owners has told everything.
+    /// Partitions for which no owner responded in full.
     pub(super) missing: u32,
     pub(super) silent: Vec<Silent>,
     pub(super) silent_nodes: BTreeSet<NodeId>,
-    /// Nodes that may not know of every conflict, not having been compared since they started.
+    /// Nodes that may miss conflicts, because anti-entropy has not completed since they started.
     uncompared: Vec<String>,
 }
 
 impl Coverage {
-    /// The names of those who have not told everything.
+    /// The names of the nodes that did not respond in full.
     pub(super) fn silent_names(&self) -> Vec<String> {
         self.silent.iter().map(|silent| silent.name.clone()).collect()
     }
 
-    /// Whether not a single node has told everything.
+    /// Whether no node responded in full.
     pub(super) fn is_nobody_there(&self) -> bool {
         self.nodes == self.silent.len()
     }
 
-    /// Says what may be missing; a problem where a part of the ring certainly is.
+    /// Warns about conflicts that may be missing. Fails if whole partitions are missing.
     pub(super) fn tell(&self, output: &mut Output) -> Result<Exit, Stop> {
         if let Some(problem) = self.problem() {
             return Err(problem.into());

@@ -22,13 +22,13 @@ pub(super) enum ValueFormat {
     Hex,
 }
 
-/// Bytes in a row of hexadecimal.
+/// Bytes per row of a hex dump.
 const HEX_ROW_BYTES: usize = 8;
 
-/// Longest value that is looked at for a preview; what is beyond is only counted.
+/// Only this many bytes of a value are previewed; the rest only counts towards its size.
 const LOOKED_AT_BYTES_MAX: usize = 256 * 1024;
 
-/// What a value is shown as.
+/// The format in which a value is rendered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Kind {
@@ -39,7 +39,7 @@ pub(super) enum Kind {
 }
 
 impl ValueFormat {
-    /// What this value is shown as.
+    /// Resolves the requested format for a particular value.
     pub(super) fn kind(self, value: Option<&[u8]>) -> Kind {
         let Some(value) = value else { return Kind::Deletion };
         match self {
@@ -52,13 +52,13 @@ impl ValueFormat {
     }
 }
 
-/// A JSON object or array that would be shown as it is; a lone number or word is text to most people.
+/// Parses a JSON object or array that can be shown without loss. A bare scalar is treated as text.
 pub(super) fn structured(value: &[u8]) -> Option<Value> {
     let json: Value = serde_json::from_slice(value).ok()?;
     ((json.is_object() || json.is_array()) && loss(value).is_none()).then_some(json)
 }
 
-/// The value in lines; at most so many, the last of them telling that there is more.
+/// Renders a value in at most `lines_max` lines. If it is truncated, the last line says so.
 pub(super) fn lines(value: Option<&[u8]>, kind: Kind, lines_max: usize) -> Vec<String> {
     let Some(value) = value else { return vec!["(deleted)".to_owned()] };
     let all = match kind {
@@ -116,7 +116,7 @@ pub(super) fn hex_row(offset: usize, row: &[u8]) -> String {
     format!("{offset:08x}  {:<width$}  {shown}", digits.join(" ")).trim_end().to_owned()
 }
 
-/// The rows of a value in hexadecimal, by offset.
+/// Splits a value into hex dump rows, with their offsets.
 pub(super) fn hex_rows(value: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
     (0..).step_by(HEX_ROW_BYTES).zip(value.chunks(HEX_ROW_BYTES))
 }

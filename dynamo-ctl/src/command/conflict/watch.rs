@@ -14,7 +14,7 @@ use crate::prelude::*;
 use crate::stdio;
 use crate::units::duration;
 
-/// For so long no node may answer before this ends.
+/// The watch fails once no node has responded for this long.
 const SILENCE_MAX: Duration = Duration::from_mins(2);
 
 /// Report conflicts as they arise, as JSON lines.
@@ -47,12 +47,12 @@ pub(super) struct ConflictWatch {
     null: bool,
 }
 
-/// One line.
+/// One line of output.
 #[derive(Debug, Serialize)]
 struct Event {
     #[serde(rename = "event")]
     what: TransitionKind,
-    /// When that was seen.
+    /// When the event was observed.
     seen: String,
     #[serde(flatten)]
     conflict: ConflictForm,
@@ -94,12 +94,12 @@ impl ConflictWatch {
             }
             app.output.flush()?;
             tokio::time::sleep(self.interval).await;
-            // Whoever is asked next is as well known as it was: that it cannot be had now is said by the look itself.
+            // On failure, keep the old member list; the next poll reports unreachable nodes.
             let _ = surveyor.refresh().await;
         }
     }
 
-    /// One look at everything.
+    /// Polls all members once.
     async fn look(
         &self,
         surveyor: &Surveyor,
@@ -148,7 +148,7 @@ impl ConflictWatch {
     }
 }
 
-/// What buckets are called, and were called before they were deleted: whoever reads of their conflicts knows them so.
+/// Bucket names by id. Deleted buckets are retained, so that their last events use the familiar name.
 #[derive(Debug, Default)]
 struct Names(BTreeMap<BucketId, String>);
 
@@ -158,12 +158,12 @@ impl Names {
     }
 }
 
-/// Who answers and who does not; every change of that is said once.
+/// Tracks which nodes respond, so that each change is reported once.
 #[derive(Debug, Default)]
 struct Company {
     silent: BTreeSet<String>,
     has_said_full: bool,
-    /// Since when nobody answers at all.
+    /// When the last responding node became unreachable.
     alone_since: Option<Instant>,
 }
 

@@ -12,7 +12,7 @@ use crate::consent::agreed_at_terminal;
 use crate::prelude::*;
 use crate::text::preview;
 
-/// After so many keys have failed, the cause is not theirs.
+/// Abort after this many failures, since the cause is then unlikely to be specific to the keys.
 const FAILURES_MAX: u64 = 100;
 
 const EXAMPLES_MAX: usize = 5;

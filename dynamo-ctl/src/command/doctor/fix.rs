@@ -25,13 +25,14 @@ pub(super) struct FixOptions {
     pub(super) wait: Duration,
 }
 
-/// The worst cause that has steps and was not tried yet.
+/// The most severe root cause that has fix steps and has not been tried yet.
 pub(super) fn next<'a>(findings: &'a [Diagnosis], tried: &[Diagnosis]) -> Option<&'a Diagnosis> {
     let mut fixable = findings.iter().filter(|finding| !finding.is_symptom && !finding.steps.is_empty());
     fixable.find(|finding| !tried.iter().any(|earlier| is_same(earlier, finding)))
 }
 
-/// Whether a later finding is the same trouble, still there. Without a node, its steps tell which key or file it is about.
+/// Whether a later finding is the same problem, still unresolved. Without a node, the steps identify the
+/// affected key or file.
 pub(super) fn is_same(earlier: &Diagnosis, later: &Diagnosis) -> bool {
     !later.is_past()
         && (earlier.code, &earlier.node) == (later.code, &later.node)
@@ -43,7 +44,7 @@ impl FixOptions {
         self.fix || self.mend
     }
 
-    /// Runs or shows the steps. `false`: there was no consent, so there is nothing to wait for.
+    /// Runs or shows the steps. Returns false if the user declined, so there is nothing to wait for.
     pub(super) async fn apply(&self, app: &mut App, finding: &Diagnosis) -> Result<bool, Stop> {
         let options = app.cluster_options();
         let ctl = format!("dynamo-ctl{options}");

@@ -117,7 +117,7 @@ impl Verb for Doctor {
 }
 
 impl Doctor {
-    /// Looks at the cluster. Returns all of it, and the findings that were asked for.
+    /// Surveys the cluster. Returns the full survey, and the findings that match the filters.
     async fn examine(&self, app: &mut App, thresholds: &Criteria) -> Result<(Survey, Vec<Diagnosis>), Stop> {
         let members = Members::find_within(app, app.global.timeout.unwrap_or(PATIENCE)).await?;
         let nodes = self.node.iter().map(|typed| Ok(members.member(typed)?.name.clone()));

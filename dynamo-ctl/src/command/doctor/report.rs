@@ -7,40 +7,39 @@ use dynamo_client::findings::{Diagnosis, Severity, Step};
 use crate::output::{Format, Shape};
 use crate::prelude::*;
 
-/// How it looks on the whole.
+/// Summary counts of the report.
 #[derive(Debug, Serialize)]
 pub(super) struct FindingsHead {
     critical: usize,
     warnings: usize,
     notes: usize,
     members: usize,
-    /// Members that did not answer.
+    /// Members that did not respond.
     silent: Vec<String>,
 }
 
-/// A finding.
 #[derive(Debug, Serialize)]
 pub(super) struct FindingRow {
     severity: Severity,
     code: &'static str,
-    /// Null: it is not one node's.
+    /// Null if the finding is not about a single node.
     node: Option<String>,
     what: String,
     evidence: Vec<String>,
-    /// Null: the command says it all.
+    /// Null if the command needs no explanation.
     advice: Option<&'static str>,
     command: String,
-    /// What to type, in order: the steps that mend it, else `command`.
+    /// The commands to run, in order: the fix steps if there are any, otherwise `command`.
     steps: Vec<StepRow>,
-    /// Whether it follows from the nearest item before it that is no symptom.
+    /// Whether this is a symptom of the nearest preceding root cause.
     symptom: bool,
-    /// Null: not known.
+    /// Null if unknown.
     since_ms: Option<u64>,
-    /// Null: it is not over.
+    /// Null while the problem persists.
     until_ms: Option<u64>,
-    /// The zones that it is about.
+    /// The affected zones.
     zones: Vec<String>,
-    /// The findings that one about zones replaces.
+    /// The individual findings that a zone-level finding summarises.
     parts: Vec<PartRow>,
 }
 
@@ -53,7 +52,7 @@ struct PartRow {
 
 #[derive(Debug, Serialize)]
 struct StepRow {
-    /// Null: this machine.
+    /// Null for the local machine.
     host: Option<String>,
     line: String,
 }
@@ -120,7 +119,7 @@ pub(super) fn document(
     Document { kind: "findings", head, lines, items }
 }
 
-/// People get a paragraph for each, unless they want columns.
+/// Prints a paragraph per finding, unless another format or table options were requested.
 pub(super) fn print(output: &mut Output, document: &Document<FindingsHead, FindingRow>) -> Result<(), Stop> {
     if output.format() != Format::Table || output.shape != Shape::default() {
         return Ok(output.document(document)?);
@@ -133,7 +132,7 @@ pub(super) fn print(output: &mut Output, document: &Document<FindingsHead, Findi
     Ok(output.document(&Document::plain("findings", (), lines))?)
 }
 
-/// A cause with its symptoms.
+/// Formats a root cause with its symptoms.
 fn paragraph(rows: &[FindingRow]) -> Vec<String> {
     let Some((cause, symptoms)) = rows.split_first() else { return Vec::new() };
     let is_past = cause.until_ms.is_some();

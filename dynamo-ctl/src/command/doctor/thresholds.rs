@@ -7,7 +7,7 @@ use crate::app::Origin;
 use crate::output::{Column, Document, Item, cell};
 use crate::text::variant_name;
 
-/// What stands, and where it came from: the command line goes before the file of profiles.
+/// Threshold overrides by origin. Flags take precedence over the profiles file.
 pub(super) struct Overrides {
     file: Adjustments,
     flags: Adjustments,
@@ -54,15 +54,14 @@ impl Overrides {
     }
 }
 
-/// A threshold.
 #[derive(Debug, Serialize)]
 pub(super) struct ThresholdRow {
     threshold: &'static str,
-    /// As it is typed.
+    /// In command-line syntax.
     value: String,
     default: String,
     origin: String,
-    /// The value as a number of the unit.
+    /// The numeric value, in `unit`.
     number: u64,
     unit: &'static str,
     about: &'static str,

@@ -4,25 +4,21 @@ use serde::Serialize;
 
 use crate::output::{Column, Item, cell};
 
-/// A code, explained.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Entry {
-    /// The word, or the number.
+    /// An error code, finding code or exit status.
     pub(crate) code: &'static str,
     /// What happened.
     pub(crate) what: &'static str,
-    /// What it did to the state.
+    /// The effect on stored data or cluster state.
     pub(crate) state: &'static str,
-    /// Where to look first, where that is not the same.
+    /// What to check first, if that differs from `what_to_try`.
     pub(crate) look: Option<&'static str>,
-    /// What to try.
     pub(crate) what_to_try: &'static str,
 }
 
-/// The usual: nothing was changed.
 pub(super) const UNCHANGED: &str = "Nothing was changed.";
 
-/// Such a code.
 pub(super) const fn entry(
     code: &'static str,
     what: &'static str,
@@ -32,7 +28,7 @@ pub(super) const fn entry(
     Entry { code, what, state, look: None, what_to_try }
 }
 
-/// The same, for programs.
+/// The serializable form of an [`Entry`].
 #[derive(Debug, Serialize)]
 pub(super) struct Explained {
     code: &'static str,

@@ -4,7 +4,7 @@ use dynamo_client::findings::Check;
 
 use super::entry::Entry;
 
-/// Finding something changes nothing.
+/// The `state` of every finding, since checks are read-only.
 const LOOKED: &str = "The check changed nothing.";
 
 pub(super) fn entries() -> impl Iterator<Item = Entry> {

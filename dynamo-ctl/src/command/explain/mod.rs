@@ -48,8 +48,7 @@ impl Verb for Explain {
     }
 }
 
-/// Every code there is: those of the exit first, then what nodes answer, then what the tool
-/// finds itself, then what `doctor` finds.
+/// All codes, in order: exit statuses, node errors, tool errors, and the findings of `doctor`.
 pub(crate) fn all() -> impl Iterator<Item = Entry> {
     let fixed = [exits::ENTRIES, nodes::ENTRIES, tool::ENTRIES, types::ENTRIES, pipes::ENTRIES];
     fixed.into_iter().flatten().copied().chain(findings::entries())
@@ -73,7 +72,7 @@ mod tests {
     use super::*;
     use crate::exit::TABLE;
 
-    /// The codes in `Problem::new(EXIT, "code", ...)` of a source.
+    /// Extracts the codes from the `Problem::new(EXIT, "code", ...)` calls in a source file.
     fn codes_of_problems(source: &str) -> Vec<String> {
         let calls = source.split("Problem::new(").skip(1);
         calls
@@ -85,7 +84,7 @@ mod tests {
             .collect()
     }
 
-    /// The words that the function `code` of a source may return.
+    /// Extracts the string literals from the `code` function of a source file.
     fn codes_of_function(source: &str) -> Vec<String> {
         let body = source.split("fn code(&self) -> &'static str {").nth(1).unwrap();
         let body = body.split("\n    }\n").next().unwrap();
@@ -99,7 +98,7 @@ mod tests {
                 sources(&path, found);
             } else if path.extension().is_some_and(|extension| extension == "rs") {
                 let text = fs::read_to_string(&path).unwrap();
-                // Tests make problems up.
+                // Skip test modules, which invent codes.
                 found.push(text.split("#[cfg(test)]\nmod tests {").next().unwrap().to_owned());
             }
         }

@@ -22,12 +22,12 @@ use crate::dump::pace::Pace;
 use crate::dump::sibling::SiblingOut;
 use crate::dump::window::Window;
 
-/// Something to read.
+/// A unit of work for a reader.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Job {
     /// Adjacent partitions of these buckets, from the start or after a key of the only bucket.
     Scan { buckets: Vec<Name>, partitions: Range<u32>, after: Option<Key> },
-    /// These keys.
+    /// Individual keys that an earlier run could not read.
     Keys(Vec<(Name, Key)>),
 }
 
@@ -50,7 +50,7 @@ pub(super) type Events = Vec<(Name, Event)>;
 /// The sink has stopped.
 type Closed = mpsc::error::SendError<Events>;
 
-/// What every worker needs.
+/// State shared by all workers.
 pub(super) struct Reader {
     pub(super) client: Client,
     /// The map at the start, so that a recreated bucket is not taken for the original.
@@ -61,7 +61,7 @@ pub(super) struct Reader {
     pub(super) pace: Option<SharedPace>,
 }
 
-/// A pace that several keep together.
+/// A rate limit shared by all workers.
 #[derive(Debug)]
 pub(super) struct SharedPace {
     began: Instant,
@@ -166,7 +166,7 @@ impl Reader {
         Ok(Vec::new())
     }
 
-    /// Gives up the partition in which a scan has failed. Returns the scans that remain.
+    /// Skips the partition in which a scan failed. Returns the scans that remain.
     async fn skip(
         &self,
         mut scan: RecordScan,

@@ -26,10 +26,10 @@ use crate::prelude::*;
 use crate::progress::{Display, Mode};
 use crate::stdio;
 
-/// Pages that wait to be written.
+/// Maximum pages queued for the sink.
 const WAITING_MAX: usize = 2;
 
-/// Between two looks at how far it is.
+/// Interval between progress updates.
 const TICK: Duration = Duration::from_millis(100);
 
 /// Export keys with all their siblings as JSON lines.
@@ -128,13 +128,13 @@ impl Verb for Export {
 }
 
 impl Export {
-    /// The keys asked for, as bytes.
+    /// The decoded --prefix.
     fn prefix(&self) -> Result<bytes::Bytes, Problem> {
         let decoded = self.place.key_encoding.decode(&self.prefix);
         decoded.map_err(|wrong| Problem::usage("invalid prefix").because(wrong))
     }
 
-    /// How far it is: where it was left, or at the beginning, also where nothing was left to be done.
+    /// Loads the checkpoint to resume from. Starts a new one if there is none, or if its export is complete.
     fn reached(&self, map: &ClusterMap, output: &mut Output) -> Result<ExportCheckpoint, Problem> {
         let begun = self.begin(map)?;
         let left = match &self.resume {
@@ -192,7 +192,7 @@ impl Export {
         Ok(ExportCheckpoint::new(map.cluster, header, file))
     }
 
-    /// Has workers read and the sink write.
+    /// Runs the workers and the sink to completion.
     async fn copy(
         &self,
         app: &mut App,
@@ -212,7 +212,7 @@ impl Export {
         }
         drop(sender);
         let (began, mut meter) = (Instant::now(), Meter::default());
-        // Between lines on a terminal there is no place for bars.
+        // A progress bar would garble records that are printed to the same terminal.
         let is_in_the_way = is_to_stdout && app.output.is_terminal;
         let mode = if is_in_the_way { Mode::None } else { self.progress.quiet_off_a_terminal() };
         let mut display = Display::new(mode, &app.output);

@@ -9,20 +9,20 @@ use dynamo_transport::files;
 use crate::exit::Exit;
 use crate::problem::Problem;
 
-/// Where an export is written.
+/// The output file of an export in progress.
 #[derive(Debug)]
 pub(super) struct PartialFile {
-    /// What it is to be.
+    /// The final path.
     path: PathBuf,
-    /// What it is until then; the same where nothing can be put in its place.
+    /// The path being written; equal to `path` if the export has to be written in place.
     beside: PathBuf,
 }
 
 impl PartialFile {
-    /// Opens it, cut back to what is known to be good of it. What is gone on with has to begin with the first line of this export: another
-    /// may have taken its place since.
+    /// Opens the file and truncates it to the checkpointed length. A resumed file must start with this
+    /// export's header, because another export may have replaced it.
     pub(super) fn open(path: &Path, good_bytes: u64, first_line: &[u8]) -> Result<(Self, File), Problem> {
-        // A link stays one.
+        // Resolve symlinks, so that the rename does not replace the link itself.
         let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
         let is_device = path.metadata().is_ok_and(|there| !there.is_file());
         let partial = suffixed(&path);
@@ -48,7 +48,7 @@ impl PartialFile {
         if !is_device {
             match file.try_lock() {
                 Err(TryLockError::WouldBlock) => return Err(taken(&path)),
-                // Some file systems know no locks.
+                // Some file systems do not support locks.
                 Ok(()) | Err(TryLockError::Error(_)) => {}
             }
             cut_back(&file, good_bytes).map_err(|error| failed(&error))?;
@@ -59,7 +59,8 @@ impl PartialFile {
         Ok((Self { path, beside }, file))
     }
 
-    /// Puts it in its place, if it is whole or nothing else is there. Says where it stays otherwise.
+    /// Renames the file into place if it is complete or nothing would be overwritten. Otherwise returns the
+    /// partial file's path.
     pub(super) fn put_in_place(&self, file: &File, is_whole: bool) -> io::Result<Option<PathBuf>> {
         if self.beside == self.path {
             return Ok(None);

@@ -18,7 +18,6 @@ use crate::text::JsonBytes;
 /// A job covers at most this fraction of the ring, so that workers share the load evenly.
 const JOBS_PER_RING: u32 = 32;
 
-/// How far it is.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ExportCheckpoint {
@@ -26,13 +25,13 @@ pub(super) struct ExportCheckpoint {
     kind: Kind,
     cluster_id: String,
     pub(super) header: Header,
-    /// Where it goes; null: standard output.
+    /// The output file; null for standard output.
     pub(super) file: Option<PathBuf>,
-    /// How much of the file is good.
+    /// The length of the file's valid prefix.
     pub(super) file_bytes: u64,
-    /// Keys written, in all parts together.
+    /// Keys written, across all runs.
     pub(super) records: u64,
-    /// Whether the last part came to its end.
+    /// Whether the latest run reached the end.
     pub(super) is_finished: bool,
     buckets: BTreeMap<Name, Position>,
 }
@@ -43,20 +42,20 @@ enum Kind {
     ExportCheckpoint,
 }
 
-/// How far it is with one bucket.
+/// Progress in one bucket.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Position {
-    /// Partitions of which every key was listed.
+    /// Fully scanned partitions.
     listed: Ranges,
-    /// The last key that was written of the others.
+    /// The last key processed in each partly scanned partition.
     after: BTreeMap<u32, JsonBytes>,
     /// Keys that were listed and could not be read.
     unread: BTreeSet<JsonBytes>,
 }
 
 impl ExportCheckpoint {
-    /// At the beginning.
+    /// A checkpoint at the start of an export.
     pub(super) fn new(cluster: ClusterId, header: Header, file: Option<PathBuf>) -> Self {
         let buckets = header.buckets.iter().map(|bucket| (bucket.clone(), Position::default())).collect();
         Self {
@@ -72,12 +71,12 @@ impl ExportCheckpoint {
         }
     }
 
-    /// Whether nothing was left out so far.
+    /// Whether no key is unread and no partition is partly scanned.
     pub(super) fn is_whole(&self) -> bool {
         self.buckets.values().all(|position| position.after.is_empty() && position.unread.is_empty())
     }
 
-    /// Whether this is the checkpoint of the export that is asked for now.
+    /// Fails unless this checkpoint belongs to the requested export.
     pub(super) fn continues(&self, asked: &Self) -> Result<(), Problem> {
         let (one, other) = (&self.header, &asked.header);
         let differs = [
@@ -98,7 +97,7 @@ impl ExportCheckpoint {
         }
     }
 
-    /// What is left to be done, of so many partitions.
+    /// The remaining jobs, given the ring's partition count.
     pub(super) fn jobs(&self, partitions: u32) -> Vec<Job> {
         let all: BTreeSet<u32> =
             self.header.partitions.clone().unwrap_or_else(|| (0..partitions).collect()).into_iter().collect();
@@ -143,7 +142,7 @@ impl ExportCheckpoint {
         jobs
     }
 
-    /// A key was written, or is not there any more.
+    /// Records that a key was exported, or no longer exists.
     pub(super) fn wrote(&mut self, bucket: &Name, partition: Option<u32>, key: &Key, is_there: bool) {
         self.records += u64::from(is_there);
         let Some(position) = self.buckets.get_mut(bucket) else { return };
@@ -157,7 +156,7 @@ impl ExportCheckpoint {
         }
     }
 
-    /// A key could not be read.
+    /// Records an unreadable key, for a later retry.
     pub(super) fn could_not_read(&mut self, bucket: &Name, partition: Option<u32>, key: &Key) {
         let Some(position) = self.buckets.get_mut(bucket) else { return };
         position.unread.insert(key.as_bytes().into());
@@ -166,14 +165,14 @@ impl ExportCheckpoint {
         }
     }
 
-    /// Every key of one or more partitions was listed.
+    /// Marks partitions as fully scanned.
     pub(super) fn listed(&mut self, bucket: &Name, partitions: Range<u32>) {
         let Some(position) = self.buckets.get_mut(bucket) else { return };
         position.after.retain(|partition, _| !partitions.contains(partition));
         position.listed.insert_span(partitions.start.into(), u64::from(partitions.end) - 1);
     }
 
-    /// Keys that could not be read.
+    /// The number of keys that could not be read.
     pub(super) fn unread(&self) -> u64 {
         self.buckets.values().map(|position| position.unread.len() as u64).sum()
     }

@@ -21,15 +21,14 @@ use crate::exit::Exit;
 use crate::problem::{Problem, Stop};
 use crate::text::json_for_a_terminal;
 
-/// Between two checkpoints.
 const BETWEEN_CHECKPOINTS: Duration = Duration::from_secs(1);
 
-/// So many keys in a row that cannot be read: the others could not be read either.
+/// Abort after this many consecutive unreadable keys, since the rest would fail too.
 const UNREAD_IN_A_ROW_MAX: u32 = 256;
 
 const BUFFER_BYTES: usize = 256 * 1024;
 
-/// How far it is, for whoever watches.
+/// Progress counters, shared with the display.
 #[derive(Debug, Default)]
 pub(super) struct Counters {
     records: AtomicU64,
@@ -59,20 +58,18 @@ impl Counters {
     }
 }
 
-/// How it ended.
 #[derive(Debug)]
 pub(super) struct Ended {
-    /// Keys written, in all parts together.
+    /// Keys written, across all runs.
     pub(super) records: u64,
     pub(super) end: End,
-    /// What the first partition or key that is missing said.
+    /// The error of the first missing partition or key.
     pub(super) first_missing: Option<String>,
-    /// Where it lies, if an older one that is whole was left in its place.
+    /// The path of the incomplete export, if the previous file was left in place.
     pub(super) stays: Option<PathBuf>,
     pub(super) is_interrupted: bool,
 }
 
-/// Where the lines go.
 pub(super) struct Sink {
     out: BufWriter<Out>,
     beside: Option<PartialFile>,
@@ -108,7 +105,8 @@ impl Write for Out {
 }
 
 impl Sink {
-    /// Opens the file. The checkpoint is there before anything is written: a file without one could not be gone on with.
+    /// Opens the output. Saves the checkpoint before writing anything, because a file without one cannot be
+    /// resumed.
     pub(super) fn open(
         reached: ExportCheckpoint,
         checkpoint: Option<PathBuf>,
@@ -140,7 +138,7 @@ impl Sink {
         })
     }
 
-    /// Writes what comes until nothing comes any more.
+    /// Writes events until the channel closes.
     pub(super) fn run(mut self, mut events: Receiver<Events>) -> Result<Ended, Stop> {
         self.reached.is_finished = false;
         if self.reached.file_bytes == 0 {
@@ -151,7 +149,7 @@ impl Sink {
                 Ok(page) => page,
                 Err(TryRecvError::Disconnected) => break,
                 Err(TryRecvError::Empty) => {
-                    // Whoever reads need not wait for more.
+                    // Flush before blocking, so that the consumer is not kept waiting.
                     self.out.flush()?;
                     let Some(page) = events.blocking_recv() else { break };
                     page
@@ -220,7 +218,7 @@ impl Sink {
         Ok(())
     }
 
-    /// What was written is said to be written once it is.
+    /// Saves the checkpoint, after flushing and syncing the output that it covers.
     fn save(&mut self) -> Result<(), Stop> {
         self.out.flush()?;
         if let Some(path) = &self.checkpoint {
@@ -240,13 +238,13 @@ impl Sink {
             keys_missing: self.reached.unread(),
         };
         let listed = self.counters.listed.load(Relaxed) + self.partitions_missing;
-        // Whoever was interrupted has not come to the end.
+        // An interrupted export gets no trailer.
         if listed == self.counters.to_list {
             self.write(&line::end(&end))?;
             self.reached.is_finished = self.partitions_missing == 0;
         }
         self.out.flush()?;
-        // In its place first: the checkpoint must not tell of a whole file that is not there.
+        // Rename first, so that the checkpoint never claims a complete file that does not exist.
         let stays = match (&self.beside, self.out.get_ref()) {
             (Some(beside), Out::File(file)) => {
                 beside.put_in_place(file, self.reached.is_finished && end.is_whole())?

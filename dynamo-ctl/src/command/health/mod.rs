@@ -41,30 +41,31 @@ pub(super) struct Health {
     if_lost: Vec<Name>,
 }
 
-/// What is known of the cluster, and what is asked of it.
+/// The cluster state and the quorums to evaluate it against.
 struct Question {
     demand: Demand,
     quorums: Quorums,
     bucket: Option<Name>,
     nodes: Vec<NodeFacts>,
     ring: RingView,
-    /// Whether it is about what would be, and not what is.
+    /// Whether --if-lost simulates failures.
     is_supposed: bool,
 }
 
-/// A member.
+/// The state of one member.
 struct NodeFacts {
     view: NodeView,
     presence: Presence,
-    /// Whether it is only supposed to be lost.
+    /// Whether the node's loss is simulated.
     is_lost: bool,
-    /// Partitions in which its "not found" does not count, though what else it answers does.
+    /// Partitions awaiting anti-entropy, where the node's "not found" does not count towards R but its values
+    /// do.
     uncompared: u32,
-    /// Partitions that it lost what it held of, and is not refilled in yet.
+    /// Partitions whose data the node has lost and not yet rebuilt.
     lacking: BTreeSet<PartitionId>,
-    /// Why it takes no writes, though it answers.
+    /// Why the node rejects writes although it is up.
     refuses_writes: Option<String>,
-    /// Why it does not answer.
+    /// Why the node is unreachable.
     error: Option<String>,
 }
 
@@ -116,10 +117,10 @@ impl Health {
     }
 }
 
-/// Why a node is down that answers all the same.
+/// The reason given for a node that responds but counts as down.
 pub(super) const CUT_OFF: &str = "it responds to this host, but is cut off from its peers";
 
-/// The members as the judge has them, and those that are supposed to be lost as down.
+/// The state of each member according to the survey, with the `lost` ones marked as down.
 fn facts(survey: &Survey, lost: &[NodeId]) -> Vec<NodeFacts> {
     let members = survey.nodes.iter().zip(&survey.facts.nodes).map(|(view, known)| {
         let (is_lost, presence) = (lost.contains(&view.node), survey.facts.presence(view.node));

@@ -7,10 +7,10 @@ use dynamo_client::health::{PartitionHealth, Presence, Service};
 use super::{Question, voters};
 use crate::prelude::*;
 
-/// How many partitions are named in one line.
+/// Maximum partition numbers listed in one row.
 const NAMED_MAX: usize = 8;
 
-/// The whole.
+/// The cluster-wide summary.
 #[derive(Debug, Serialize)]
 pub(super) struct HealthHead {
     /// `healthy`, `degraded` or `unavailable`.
@@ -19,44 +19,44 @@ pub(super) struct HealthHead {
     r: u8,
     w: u8,
     strict: bool,
-    /// Null: the cluster's own settings.
+    /// Null if the cluster's settings apply.
     bucket: Option<String>,
     partitions: usize,
-    /// Partitions all of whose owners answer.
+    /// Fully replicated partitions.
     whole: usize,
     /// Partitions with a read quorum of owners.
     readable: usize,
     /// Partitions with a write quorum of owners.
     writable: usize,
-    /// Partitions that take writes only because fallbacks stand in.
+    /// Partitions that accept writes only with a sloppy quorum.
     writable_by_fallbacks: usize,
     /// Partitions with a majority of their owners, which conditional writes need.
     with_majority: usize,
     /// Whether the cluster metadata can be changed.
     metadata_majority: bool,
-    /// How many partitions have each other quorum than the cluster's, while N changes or is mixed.
+    /// Partition counts by quorum, for quorums that differ from the cluster's while N changes or is mixed.
     other_quorums: BTreeMap<String, usize>,
     /// Partitions in which reads or writes fail.
     unavailable: usize,
-    /// Partitions none of whose owners answers.
+    /// Partitions with no live owner.
     without_copy: usize,
-    /// Fewest owners of any partition that answer.
+    /// The minimum number of live owners of any partition.
     live_owners_least: usize,
-    /// Owners that do not answer, over all partitions.
+    /// Unreachable owners, summed over all partitions.
     missing_owners: usize,
     nodes_up: usize,
     nodes_down: Vec<Down>,
-    /// Nodes that are supposed to be lost.
+    /// Nodes whose loss is simulated.
     if_lost: Vec<String>,
-    /// Nodes whose "not found" does not count in some partitions yet, and in how many.
+    /// By node, the number of partitions in which its "not found" does not count yet.
     uncompared: BTreeMap<String, u32>,
-    /// Nodes that lost what they held of some partitions and are not refilled yet, and of how many: nothing that they answer
-    /// counts there.
+    /// By node, the number of partitions that it is rebuilding after data loss. None of its responses count
+    /// there.
     refilling: BTreeMap<String, u32>,
-    /// Nodes that answer and take no writes, and why.
+    /// Live nodes that reject writes, with the reason.
     refusing_writes: BTreeMap<String, String>,
     zones: Vec<Zone>,
-    /// What `doctor` finds, in its order.
+    /// The findings of `doctor`, in the same order.
     pub(super) findings: Vec<String>,
 }
 
@@ -67,18 +67,18 @@ struct Down {
     error: String,
 }
 
-/// What a zone holds.
+/// Availability within one zone.
 #[derive(Debug, Serialize)]
 struct Zone {
     name: String,
     nodes: usize,
     nodes_up: usize,
-    /// Partitions with an owner in it that answers.
+    /// Partitions with a live owner in this zone.
     partitions_live: usize,
 }
 
 impl HealthHead {
-    /// What the whole comes to.
+    /// The exit status for the overall health.
     pub(super) fn exit(&self) -> Exit {
         match self.health {
             "healthy" => Exit::Ok,
@@ -88,7 +88,7 @@ impl HealthHead {
     }
 }
 
-/// Partitions that stand alike.
+/// Partitions in the same state.
 #[derive(Debug, Serialize)]
 pub(super) struct Group {
     partitions: usize,
@@ -98,11 +98,11 @@ pub(super) struct Group {
     /// `owners`, `fallbacks` or `none`.
     writes: &'static str,
     missing: Vec<String>,
-    /// Owners that answer, and lost their copy.
+    /// Live owners that are rebuilding their replica.
     refilling: Vec<String>,
-    /// Owners that answer, and take no writes.
+    /// Live owners that reject writes.
     refusing_writes: Vec<String>,
-    /// Which partitions.
+    /// The partition numbers.
     numbers: Vec<u32>,
 }
 
@@ -204,7 +204,7 @@ fn zones(question: &Question, all: &[PartitionHealth]) -> Vec<Zone> {
     zones.into_iter().map(zone).collect()
 }
 
-/// The worst first.
+/// Groups partitions by state, with the fewest live owners first.
 fn groups(question: &Question, all: &[PartitionHealth]) -> Vec<Group> {
     type Alike = ([Vec<String>; 3], Service, Service);
     let names = |nodes: &[NodeId]| {

@@ -13,7 +13,7 @@ pub(in crate::command) struct QuorumLoss {
     pub(in crate::command) effect: String,
     /// The other members that cannot be relied on, such as "node-3 is down".
     pub(in crate::command) causes: Vec<String>,
-    /// Whether it ends when restarted members have caught up.
+    /// Whether the risk clears once restarted members have caught up.
     pub(in crate::command) is_transient: bool,
 }
 
@@ -94,7 +94,7 @@ fn majority_loss(survey: &Survey, stopping: &[NodeId], draining: &[NodeId]) -> O
     }
 }
 
-/// The cluster's quorums, then each different one of a bucket.
+/// The cluster's quorum settings, followed by each distinct bucket override.
 fn demands(map: &ClusterMap) -> Vec<(Option<&Name>, Demand)> {
     let cluster = Demand { r: map.quorum.r(), w: map.quorum.w(), strict: map.strict };
     let mut demands = vec![(None, cluster)];

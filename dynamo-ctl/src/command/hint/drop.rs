@@ -48,7 +48,7 @@ impl Verb for HintDrop {
         let owner = members.member(&self.owner)?.clone();
         refuse_one_that_answers(&owner)?;
         let mut kept = Kept::read(&members, self.from.as_ref()).await?;
-        // What it keeps itself is for others, and that it is away is why this is done.
+        // The owner is expected to be unreachable, and any hints that it holds are for other nodes.
         kept.silent.retain(|(node, _)| node.node != owner.node);
         let mut lines = DeliveryRow::all(&members, &kept, Some(owner.node));
         if lines.is_empty() {
@@ -102,7 +102,7 @@ impl HintDrop {
         let keepers = kept.keepers(Some(owner.node));
         begin(app, members, &keepers, &change, lines).await?;
         follow(app, members, &keepers, lines, Mode::None, |line, view| {
-            // A node forgets what it was asked when it is started again: then nothing is under way there.
+            // A drop request does not survive a restart of the node.
             let Some(drop) = view.drops.iter().find(|drop| drop.owner == line.owner_id) else {
                 line.outcome = Outcome::Stays;
                 line.why = Some("the node restarted".to_owned());

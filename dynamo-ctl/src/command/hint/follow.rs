@@ -13,23 +13,23 @@ use crate::progress::{Display, Gauge, Mode, Progress};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// What becomes of what one node keeps for one owner.
+/// The outcome for the hints that one node holds for one owner.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Outcome {
-    /// It would be asked.
+    /// Not started, as in a dry run.
     Would,
-    /// It goes on.
+    /// In progress.
     Begun,
-    /// All of it is gone from there: sent home, or given up.
+    /// All hints were delivered or dropped.
     Done,
-    /// Some of it stays.
+    /// Some hints remain.
     Stays,
-    /// The node could not be asked, or refused.
+    /// The node was unreachable or rejected the request.
     Failed,
 }
 
-/// A node, an owner, and what became of it.
+/// The progress of one node's hints for one owner.
 #[derive(Debug, Serialize)]
 pub(crate) struct DeliveryRow {
     pub(super) node: String,
@@ -38,19 +38,19 @@ pub(crate) struct DeliveryRow {
     pub(super) node_id: NodeId,
     #[serde(skip)]
     pub(super) owner_id: NodeId,
-    /// How many were kept before.
+    /// The number of hints at the start.
     pub(super) before: u64,
-    /// How many are, as it was last told.
+    /// The number of hints at the latest poll.
     pub(super) left: u64,
     pub(super) outcome: Outcome,
-    /// Why some stay, or why it was not done.
+    /// Why hints remain, or why the request failed.
     pub(super) why: Option<String>,
     #[serde(skip)]
     pub(super) problem: Option<Problem>,
 }
 
 impl DeliveryRow {
-    /// Asks what is to be done with everything that is kept for this owner, or for anybody.
+    /// One initial row for each holder and owner, optionally restricted to one owner.
     pub(super) fn all(members: &Members, kept: &Kept, owner: Option<NodeId>) -> Vec<Self> {
         let of_node = |(node, view): &(NodeView, HintsView)| {
             let wanted = view.kept.iter().filter(|kept| owner.is_none_or(|owner| kept.owner == owner));
@@ -77,7 +77,7 @@ impl DeliveryRow {
     }
 }
 
-/// Has each of these nodes begin, and notes who could not.
+/// Sends the request to each node, and marks its rows as started or failed.
 pub(super) async fn begin(
     app: &mut App,
     members: &Members,
@@ -102,8 +102,8 @@ pub(super) async fn begin(
     Ok(())
 }
 
-/// Looks again and again until nothing is under way, or the time is over. `judge` says what a line comes to by what its node
-/// tells.
+/// Polls until no row is in progress or the timeout expires. `judge` updates a row's outcome from its node's
+/// report.
 pub(super) async fn follow(
     app: &mut App,
     members: &Members,
@@ -141,7 +141,7 @@ pub(super) async fn follow(
     Ok(())
 }
 
-/// Whether everything was done that was asked for.
+/// Determines the exit status from the outcomes of all rows.
 pub(super) fn verdict(lines: &[DeliveryRow], not_finished: &str) -> Result<Exit, Problem> {
     let of = |outcome: Outcome| lines.iter().filter(move |line| line.outcome == outcome);
     let failed = of(Outcome::Failed).count();
@@ -173,7 +173,7 @@ pub(super) fn verdict(lines: &[DeliveryRow], not_finished: &str) -> Result<Exit,
     Ok(Exit::Ok)
 }
 
-/// What was asked for, for programs.
+/// Hint totals over all rows.
 #[derive(Debug, Serialize)]
 pub(super) struct DeliveryHead {
     pub(super) dry_run: bool,

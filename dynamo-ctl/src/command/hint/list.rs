@@ -61,34 +61,33 @@ impl Verb for HintList {
     }
 }
 
-/// What belongs to all of it.
 #[derive(Debug, Serialize)]
 struct HintsHead {
     hints: u64,
-    /// Who did not answer.
+    /// Members that did not respond.
     silent: Vec<String>,
     /// The handoff of the whole cluster; empty if the list is filtered.
     background: Vec<Activity>,
 }
 
-/// What is kept for one owner.
+/// The hints pending for one owner.
 #[derive(Debug, Serialize)]
 struct HintRow {
     owner: String,
     id: String,
-    /// How the owner stands: up, suspect, down, given up, left, unknown.
+    /// The owner's state: `up`, `suspect`, `down`, `given up`, `left` or `unknown`.
     standing: &'static str,
     hints: u64,
-    /// Null: nobody knows.
+    /// Null if no holder knows the size.
     bytes: Option<u64>,
-    /// No hint is older, unless `is_older`.
+    /// The age of the oldest hint; only a lower bound if `is_older`.
     oldest_ms: u64,
-    /// Whether some may be older, because a node that keeps them was started since.
+    /// Whether some hints may be older, because their holder has restarted.
     is_older: bool,
     keepers: Vec<Holder>,
 }
 
-/// A node that keeps something.
+/// A node that holds hints for the owner.
 #[derive(Debug, Serialize)]
 struct Holder {
     node: String,
@@ -96,7 +95,7 @@ struct Holder {
     bytes: Option<u64>,
     oldest_ms: u64,
     is_older: bool,
-    /// How many the hand-off that is under way has delivered; null: none is.
+    /// Hints delivered by the running handoff; null if none is running.
     delivered: Option<u64>,
 }
 

@@ -10,16 +10,16 @@ use shared::wire::look::{Liveness, Look, Seen};
 use crate::members::{not_done_by, strange};
 use crate::prelude::*;
 
-/// What nodes keep, and who did not say.
+/// The hint reports of the queried nodes.
 pub(super) struct Kept {
-    /// Who answered, and what they keep, by name.
+    /// The nodes that responded, with their reports, sorted by name.
     pub(super) told: Vec<(NodeView, HintsView)>,
-    /// Who did not, and why.
+    /// The nodes that did not respond, with the errors.
     pub(super) silent: Vec<(NodeView, Problem)>,
 }
 
 impl Kept {
-    /// Asks every member, or one of them.
+    /// Queries every member, or only the named one. Fails if none responds.
     pub(super) async fn read(members: &Members, only: Option<&Name>) -> Result<Self, Problem> {
         let nodes: Vec<NodeView> = match only {
             Some(name) => vec![members.member(name)?.clone()],
@@ -32,7 +32,7 @@ impl Kept {
         }
     }
 
-    /// Asks these.
+    /// Queries the given nodes.
     pub(super) async fn of(members: &Members, nodes: Vec<NodeView>) -> Self {
         let addresses: Vec<SocketAddr> = nodes.iter().map(|node| node.address).collect();
         let answers = members.observer().ask_all(&addresses, &Look::Hints).await;
@@ -50,7 +50,7 @@ impl Kept {
         kept
     }
 
-    /// Who keeps what for each owner.
+    /// Groups the holders and their hints by owner.
     pub(super) fn by_owner(&self) -> BTreeMap<NodeId, Vec<(&NodeView, &HintsKept)>> {
         let mut owners = BTreeMap::<NodeId, Vec<(&NodeView, &HintsKept)>>::new();
         for (node, view) in &self.told {
@@ -61,14 +61,14 @@ impl Kept {
         owners
     }
 
-    /// Those who keep something for this owner, or for anybody.
+    /// The nodes that hold hints for `owner`, or for any node if it is `None`.
     pub(super) fn keepers(&self, owner: Option<NodeId>) -> Vec<NodeView> {
         let keeps =
             |view: &HintsView| view.kept.iter().any(|kept| owner.is_none_or(|owner| kept.owner == owner));
         self.told.iter().filter(|(_, view)| keeps(view)).map(|(node, _)| node.clone()).collect()
     }
 
-    /// That not everybody answered, if so.
+    /// A partial failure, if any node did not respond.
     pub(super) fn missing(&self) -> Option<Problem> {
         let (_, first) = self.silent.first()?;
         let of = self.silent.len() + self.told.len();
@@ -77,7 +77,7 @@ impl Kept {
     }
 }
 
-/// How an owner stands, in a word or two.
+/// A short label for an owner's state.
 pub(super) fn standing(owner: Option<&NodeView>) -> &'static str {
     match owner {
         None => "unknown",
@@ -86,7 +86,7 @@ pub(super) fn standing(owner: Option<&NodeView>) -> &'static str {
         Some(node) => match node.liveness {
             Some(Liveness::Down) => "down",
             Some(Liveness::Suspect) => "suspect",
-            // Who answers sees the others, and not itself.
+            // The responding node reports liveness only for its peers, not for itself.
             Some(Liveness::Up) | None => "up",
         },
     }

@@ -25,10 +25,10 @@ use crate::prelude::*;
 use crate::problem::StateAfter;
 use crate::text::preview;
 
-/// With this ends what the cluster says of a write that it refused.
+/// The suffix of the cluster's error message for a rejected write.
 const NOTHING_WRITTEN: &str = "; nothing was written";
 
-/// A line that is to be carried out.
+/// A parsed line to import.
 #[derive(Debug)]
 pub(crate) struct Work {
     pub(crate) line: u64,
@@ -38,7 +38,7 @@ pub(crate) struct Work {
     pub(crate) bytes: u64,
 }
 
-/// How.
+/// Options that apply to every line.
 #[derive(Debug, Clone)]
 pub(crate) struct ImportOptions {
     pub(crate) policy: Policy,
@@ -49,7 +49,7 @@ pub(crate) struct ImportOptions {
     pub(crate) dry_run: bool,
     /// The linearizable buckets. If given, sets and maps are refused in buckets that keep siblings, where they could not be updated.
     pub(crate) linearizable: Option<BTreeSet<BucketId>>,
-    /// Whether nothing more is to be begun: a line may have thousands of siblings.
+    /// Set on Ctrl-C to stop between writes, since one line may have thousands of siblings.
     pub(crate) is_interrupted: Arc<AtomicBool>,
 }
 
@@ -62,7 +62,6 @@ impl ImportOptions {
     }
 }
 
-/// What became of a line.
 #[derive(Debug, Serialize)]
 pub(crate) struct LineResult {
     pub(crate) line: u64,
@@ -71,9 +70,9 @@ pub(crate) struct LineResult {
     pub(crate) result: Fate,
     /// Siblings that were written, or would be.
     pub(crate) siblings_written: u64,
-    /// Siblings that were left out, for they would have hidden at once.
+    /// Siblings that were skipped because they had already expired.
     pub(crate) siblings_expired: u64,
-    /// What `line` counts.
+    /// The unit of `line` in messages, such as "line" or "record".
     #[serde(skip)]
     pub(crate) noun: &'static str,
     #[serde(skip)]
@@ -84,12 +83,12 @@ pub(crate) struct LineResult {
     pub(crate) error: Option<String>,
     pub(crate) cause: Option<String>,
     pub(crate) hint: Option<String>,
-    /// Whether what was not told to be written may be there all the same.
+    /// Whether a failed write may have been applied anyway.
     pub(crate) outcome_unknown: bool,
 }
 
 impl LineResult {
-    /// A line that is none.
+    /// The result for a line that cannot be parsed.
     pub(crate) fn bad_line(line: u64, error: String) -> Self {
         Self::new(line).failed(Problem::new(Exit::Usage, "bad-line", error).try_this("correct the line"))
     }
@@ -114,7 +113,7 @@ impl LineResult {
     }
 
     fn failed(self, mut problem: Problem) -> Self {
-        // That is so of the sibling that failed, and not of the line.
+        // "Nothing was written" is true of the failed sibling, but not of the line.
         if self.siblings_written > 0 && problem.error.ends_with(NOTHING_WRITTEN) {
             problem.error.truncate(problem.error.len() - NOTHING_WRITTEN.len());
         }
@@ -142,7 +141,7 @@ impl LineResult {
         }
     }
 
-    /// For people, one line.
+    /// Describes the failure in one line.
     pub(crate) fn in_words(&self) -> String {
         let key = match self.key.as_ref().map(JsonBytes::bytes) {
             Some(Ok(key)) => format!(" `{}`:", preview(&key, 60)),
@@ -267,9 +266,9 @@ fn drop_expired(work: &mut Work, now: u64) -> LineResult {
 }
 
 enum Plan {
-    /// With the code of the result.
+    /// Write nothing, and report this outcome and code.
     Leave(Fate, Option<&'static str>),
-    /// The versions with these indexes.
+    /// Write the versions with these indexes.
     Write(Target, Vec<usize>),
     Fail(Problem),
 }

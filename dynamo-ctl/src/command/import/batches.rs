@@ -10,10 +10,10 @@ use super::apply::{ImportOptions, LineResult, Work, apply};
 use crate::dump::window::Window;
 use crate::prelude::*;
 
-/// A batch ends with the line that reaches so many bytes.
+/// A batch is flushed once it reaches this size.
 const BATCH_BYTES: u64 = 1 << 20;
 
-/// No line is added beyond so many bytes in flight.
+/// No line is added while this many bytes are in flight.
 const IN_FLIGHT_BYTES_MAX: u64 = 64 << 20;
 
 /// How long a batch waits for more lines.

@@ -34,7 +34,7 @@ use crate::dump::window::DEFAULT_CONCURRENCY;
 use crate::prelude::*;
 use crate::progress::{Display, Mode};
 
-/// Between two looks at how far it is.
+/// Interval between progress updates.
 const TICK: Duration = Duration::from_millis(100);
 
 /// Load keys and values from a file.
@@ -130,7 +130,7 @@ impl Verb for Import {
             return Err(unknown_bucket(&client.map(), bucket).into());
         }
         let reached = self.reached(&client)?;
-        // It is read all the same: another export may lie there now.
+        // Read the input even if the checkpoint is finished, because it may now be another export.
         let was_finished = reached.is_finished;
         let input = Input::open(&self.from, &self.format).await?;
         if let Some(taken_for) = &input.taken_for {
@@ -223,7 +223,7 @@ impl Import {
         if let Some(first) = &tally.first_failure {
             let what = format!("{} of {} lines failed", summary.failed, summary.lines);
             let hint = match &first.hint {
-                // What is in the way now is so the next time, too.
+                // Do not suggest a rerun for a conflict, which would only recur.
                 Some(hint) if first.exit == Exit::Conflict => hint.clone(),
                 Some(hint) => format!("{hint}; {come_back}"),
                 None => come_back,
@@ -245,7 +245,7 @@ impl Import {
     }
 }
 
-/// An import under way.
+/// The state of a running import.
 struct Running<'a> {
     verb: &'a Import,
     client: Client,
@@ -258,13 +258,13 @@ struct Running<'a> {
     pace: Pace,
     pace_of_bytes: Pace,
     under_way: Batches,
-    /// The keys of those: two lines of one key are carried out one after the other.
+    /// The keys in flight. Lines with the same key are imported sequentially.
     keys: HashSet<(Name, Key)>,
     repeats: Repeats,
-    /// The line that is next, once it may go.
+    /// The next line, held until the rate and concurrency limits admit it.
     waiting: Option<Work>,
     is_reading: bool,
-    /// What ended it early.
+    /// The error that stopped the import early.
     end: Option<Problem>,
 }
 
@@ -315,7 +315,7 @@ impl Running<'_> {
         Ok(self.display.show(&flow, &mut app.output)?)
     }
 
-    /// Nothing more is begun; what is being written comes to its end.
+    /// Stops reading the input. Writes in flight still complete.
     fn stop(&mut self, end: Option<Problem>) {
         self.is_reading = false;
         self.waiting = None;
@@ -324,7 +324,7 @@ impl Running<'_> {
         }
     }
 
-    /// When the line that is next may go, as far as that is a matter of time.
+    /// When the rate limits admit the next line; `None` if there is none, or it waits for lines in flight.
     fn goes_at(&self) -> Option<Instant> {
         let work = self.waiting.as_ref()?;
         let is_free = !self.under_way.is_full() && !self.is_in_flight(work);
@@ -347,7 +347,7 @@ impl Running<'_> {
         self.under_way.push(work);
     }
 
-    /// A line was read, or the end.
+    /// Handles the next record or the end of the input.
     fn take(&mut self, next: Option<std::io::Result<Numbered>>, app: &mut App) {
         let Numbered { number, bytes, content } = match next {
             None => return self.stop(None),
@@ -381,7 +381,7 @@ impl Running<'_> {
         }
     }
 
-    /// What cannot go well is said before anything is written.
+    /// Validates an export header, so that a missing bucket fails before anything is written.
     fn header(&mut self, header: &Header) -> Result<(), Problem> {
         let map = self.client.map();
         if self.verb.bucket.is_none()
@@ -427,8 +427,8 @@ impl Running<'_> {
     }
 }
 
-/// The bucket of lines that name none.
+/// The bucket for lines that do not name one.
 fn default_bucket() -> Name {
-    // It is a name.
+    // "default" is a valid name.
     "default".parse().unwrap_or_else(|error: shared::id::NotAName| unreachable!("{error}"))
 }

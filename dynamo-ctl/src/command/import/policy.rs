@@ -24,17 +24,17 @@ pub(crate) struct PolicyArgs {
     siblings: bool,
 }
 
-/// What becomes of a key that has other values already.
+/// How to handle a key that already has different values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Policy {
-    /// The line fails.
+    /// Fail the line.
     Refuse,
-    /// They stay, and the line's are left out.
+    /// Keep the existing values, and skip the line.
     IfAbsent,
-    /// The line's replace them.
+    /// Replace the existing values.
     Update,
-    /// The line's stand beside them.
+    /// Add the line's values as siblings.
     Siblings,
 }
 
@@ -49,24 +49,24 @@ impl PolicyArgs {
     }
 }
 
-/// What becomes of a key that has no value.
+/// How to handle a key that has no value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Absent {
     Written,
-    /// It is left alone while its deletion or expired value is not purged.
+    /// Skip the key while it has an unpurged tombstone or expired value.
     WrittenUnlessDeleted,
     Left,
 }
 
 impl Absent {
-    /// Whether a key that was read without a value is left alone.
+    /// Whether to skip a key whose read returned no value.
     pub(crate) fn leaves(self, got: &Got) -> bool {
         // A read omits expired values, but their writes remain in the clock.
         self == Self::Left || (self == Self::WrittenUnlessDeleted && !got.clock.is_empty())
     }
 
-    /// Whether a key that has only some of the wanted siblings was left so by an interrupted restore. Otherwise somebody resolved
-    /// the conflict, and adding the others would reopen it.
+    /// Whether an interrupted restore explains why a key has only some of the wanted siblings. Otherwise a
+    /// client resolved the conflict, and adding the others would reopen it.
     pub(crate) fn is_half_restored(self, got: &Got, wanted: &[Wanted]) -> bool {
         let is_original = |found: &Sibling| wanted.iter().any(|wanted| wanted.is_original(found));
         match self {
@@ -81,43 +81,43 @@ impl Absent {
     }
 }
 
-/// What became of a line, or would.
+/// The outcome of a line, or its predicted outcome in a dry run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Fate {
     /// The key had no value.
     Written,
-    /// The key had some of the siblings and nothing else; the others are there now as well.
+    /// The key had only a subset of the line's siblings, and the rest were added.
     Completed,
     /// Other values were replaced.
     Replaced,
-    /// It stands beside other values.
+    /// The values were added as siblings of existing ones.
     Added,
-    /// It was there already.
+    /// The key already had these values.
     Unchanged,
     /// The key has other values, and keeps them.
     Kept,
-    /// It would have hidden at once.
+    /// The values had already expired.
     Expired,
-    /// It was not imported, or not all of it.
+    /// The line was not imported, or only in part.
     Failed,
 }
 
-/// What to do.
+/// The action for one line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Decision {
-    /// Nothing.
+    /// Write nothing.
     Leave(Fate),
-    /// Write these, in place of what was read or beside it.
+    /// Write the versions with these indexes, either replacing what was read or as siblings.
     Write { which: Vec<usize>, in_place: bool, fate: Fate },
-    /// The key has other values, and nobody has said what becomes of them.
+    /// The key has different values, and no policy flag was given.
     Occupied,
-    /// Of several the bucket would keep the newest only.
+    /// The write needs siblings, but the bucket is last-writer-wins.
     KeepsOne,
 }
 
 impl Policy {
-    /// What to do with these versions on a key of which those were found.
+    /// Decides how to import the `wanted` versions into a key that holds `found`.
     pub(crate) fn decide(self, found: &[Sibling], wanted: &[Wanted], bucket: ConflictPolicy) -> Decision {
         let all = || (0..wanted.len()).collect::<Vec<_>>();
         let (missing, others) = compare(found, wanted);
@@ -144,8 +144,8 @@ impl Policy {
     }
 }
 
-/// Which of the wanted versions were not found, and how many values were found that nobody wants. Two siblings may have the
-/// same bytes: each is counted for itself.
+/// Returns the indexes of the missing versions, and the number of unwanted values found. Siblings with
+/// identical bytes are matched one to one.
 fn compare(found: &[Sibling], wanted: &[Wanted]) -> (Vec<usize>, usize) {
     let mut left: Vec<&Sibling> = found.iter().collect();
     let mut missing = Vec::new();

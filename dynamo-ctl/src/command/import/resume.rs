@@ -11,22 +11,21 @@ use crate::dump::ranges::Ranges;
 use crate::exit::Exit;
 use crate::problem::{Problem, SCHEMA};
 
-/// How far it is.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ImportCheckpoint {
     schema: u32,
     kind: Kind,
     cluster_id: String,
-    /// Where the lines come from; `-`: standard input.
+    /// The input file; `-` for standard input.
     from: PathBuf,
-    /// Which export; null: the lines have no header, or none was read yet.
+    /// The export id; null if the input has no header, or none was read yet.
     export: Option<String>,
     policy: Policy,
     bucket: Option<Name>,
-    /// Lines that need not be looked at any more.
+    /// The lines that have been imported.
     pub(super) done: Ranges,
-    /// Whether all of them are.
+    /// Whether every line has been imported.
     pub(super) is_finished: bool,
 }
 
@@ -37,7 +36,7 @@ enum Kind {
 }
 
 impl ImportCheckpoint {
-    /// At the beginning.
+    /// A checkpoint at the start of an import.
     pub(super) fn new(cluster: ClusterId, from: &Path, policy: Policy, bucket: Option<Name>) -> Self {
         Self {
             schema: SCHEMA,
@@ -52,7 +51,7 @@ impl ImportCheckpoint {
         }
     }
 
-    /// Whether this is the checkpoint of the import that is asked for now.
+    /// Fails unless this checkpoint belongs to the requested import.
     pub(super) fn continues(&self, asked: &Self) -> Result<(), Problem> {
         let differs = [
             ("cluster", self.cluster_id != asked.cluster_id),
@@ -64,7 +63,7 @@ impl ImportCheckpoint {
         differing.map_or(Ok(()), |(what, _)| Err(other(what)))
     }
 
-    /// The lines say which export they are of.
+    /// Records the export id from a header. Fails if lines of another export were already imported.
     pub(super) fn is_of(&mut self, export: &str) -> Result<(), Problem> {
         match &self.export {
             Some(known) if known != export && self.done.count() > 0 => Err(other("export")),

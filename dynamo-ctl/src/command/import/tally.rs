@@ -12,20 +12,19 @@ use crate::output::Format;
 use crate::prelude::*;
 use crate::progress::Display;
 
-/// Between two checkpoints.
 const BETWEEN_CHECKPOINTS: Duration = Duration::from_secs(1);
 
-/// Failures that are kept for a document; those beyond are only counted.
+/// Maximum failures kept for the final document; further ones are only counted.
 const FAILURES_MAX: usize = 100_000;
 
-/// So many lines in a row that the cluster does not take: it would not take the others either.
+/// Abort after the cluster rejects this many consecutive lines, since the rest would fail too.
 const IN_A_ROW_MAX: u32 = 256;
 
-/// How many lines fared how.
+/// Line counts by outcome.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub(super) struct Summary {
     pub(super) dry_run: bool,
-    /// Lines with a key, those of earlier parts left out.
+    /// Lines with a key, excluding those imported by earlier runs.
     pub(super) lines: u64,
     pub(super) written: u64,
     pub(super) completed: u64,
@@ -37,15 +36,15 @@ pub(super) struct Summary {
     pub(super) failed: u64,
     /// Lines whose key an earlier line had too; a lower bound beyond three million keys.
     pub(super) repeated: u64,
-    /// Lines that were done before.
+    /// Lines skipped because an earlier run imported them.
     pub(super) done_before: u64,
     pub(super) siblings_written: u64,
-    /// Siblings left out of lines that were imported, for they would have hidden at once.
+    /// Already expired siblings that were omitted from imported lines.
     pub(super) siblings_expired: u64,
-    /// Bytes of the lines.
+    /// The total size of the lines.
     pub(super) bytes: u64,
     pub(super) took_ms: u64,
-    /// Whether the export says of itself that it is whole; null: the lines are of none.
+    /// Whether the export's trailer confirms that it is complete; null if the input is not an export.
     pub(super) export_is_whole: Option<bool>,
     pub(super) is_interrupted: bool,
 }
@@ -64,12 +63,12 @@ impl Summary {
         }
     }
 
-    /// The problem that an import ended with, and whether anything was written by then.
+    /// Marks the import's final error as following a change, if anything was written.
     pub(super) fn left(&self, problem: Problem) -> Problem {
         if self.siblings_written > 0 && !self.dry_run { problem.after_a_change() } else { problem }
     }
 
-    /// For people, one line.
+    /// Formats the summary as one line.
     pub(super) fn in_words(&self) -> String {
         let told = [
             (self.written, "written"),
@@ -105,14 +104,14 @@ impl Summary {
     }
 }
 
-/// What the JSON calls the summary.
+/// The `kind` of the JSON summary.
 const KIND: &str = "import";
 
-/// The export that lines are of.
+/// The export that is currently being read.
 #[derive(Debug)]
 struct Part {
     export: String,
-    /// Lines with a key that were read of it.
+    /// The number of its records read so far.
     records: u64,
     end: Option<End>,
 }
@@ -123,7 +122,7 @@ impl Part {
     }
 }
 
-/// Why the first line failed that did, and what to do about it.
+/// The message, hint and exit status of the first failed line.
 #[derive(Debug)]
 pub(super) struct FirstFailure {
     pub(super) words: String,
@@ -131,17 +130,17 @@ pub(super) struct FirstFailure {
     pub(super) exit: Exit,
 }
 
-/// All lines together.
+/// Accumulates the results of all lines.
 pub(super) struct Tally {
     pub(super) summary: Summary,
     reached: ImportCheckpoint,
     checkpoint: Option<PathBuf>,
     saved: Instant,
     part: Option<Part>,
-    /// Whether an earlier part was cut off or not whole.
+    /// Whether an earlier export in the same input was truncated or incomplete.
     is_cut_off: bool,
     only_failures: bool,
-    /// Whether somebody still reads what is told.
+    /// False once writing to the output has failed.
     is_heard: bool,
     pub(super) failures: Vec<LineResult>,
     pub(super) first_failure: Option<FirstFailure>,
@@ -170,7 +169,7 @@ impl Tally {
         }
     }
 
-    /// Whether a line need not be looked at any more.
+    /// Whether an earlier run imported this line. If so, counts it as skipped.
     pub(super) fn is_done(&mut self, line: u64) -> bool {
         let is_done = self.reached.done.contains(line);
         self.summary.done_before += u64::from(is_done);
@@ -180,12 +179,12 @@ impl Tally {
         is_done
     }
 
-    /// A line with a key was read.
+    /// Counts a record towards the current export.
     pub(super) fn read_record(&mut self) {
         self.part.iter_mut().for_each(|part| part.records += 1);
     }
 
-    /// Lines of an export follow.
+    /// Handles an export's header.
     pub(super) fn header(&mut self, header: &Header) -> Result<(), Problem> {
         self.reached.is_of(&header.export)?;
         if let Some(before) = self.part.take_if(|part| part.export != header.export) {
@@ -196,14 +195,14 @@ impl Tally {
         Ok(())
     }
 
-    /// An export says what it was.
+    /// Handles an export's trailer.
     pub(super) fn end(&mut self, end: End) {
         if let Some(part) = &mut self.part {
             part.end = Some(end);
         }
     }
 
-    /// Why an export is not whole.
+    /// Explains why the export is incomplete.
     pub(super) fn what_is_missing(&self) -> String {
         match &self.part {
             Some(Part { records, end: Some(end), .. }) if end.records > *records => {
@@ -213,13 +212,13 @@ impl Tally {
         }
     }
 
-    /// What the export says of itself; `None`: the lines are of none.
+    /// Whether the export is complete; `None` if the input is not an export.
     fn is_whole(&self) -> Option<bool> {
         let part = self.part.as_ref()?;
         Some(!self.is_cut_off && part.is_whole())
     }
 
-    /// A line has come to its end. Says what stops the whole, if anything does.
+    /// Records and reports a line's result. Returns an error if the import must stop.
     pub(super) fn took(
         &mut self,
         told: LineResult,
@@ -246,8 +245,8 @@ impl Tally {
         let heard = if self.is_heard { self.tell(&told, output, display) } else { Ok(()) };
         let mut unfit = None;
         if let Err(error) = heard {
-            // The import goes on where nobody wants to read of it: that is no reason to leave it half done. Who cannot be
-            // told, though they want to be, wants to mend that first.
+            // A closed pipe is no reason to leave the import half done. Any other output error stops it,
+            // because the user wants the report.
             self.is_heard = false;
             unfit = match Stop::from(error) {
                 Stop::Problem(problem) => Some(*problem),
@@ -289,7 +288,7 @@ impl Tally {
         Level { records: lines, failed, bytes, parts }
     }
 
-    /// Saves the checkpoint now and then.
+    /// Saves the checkpoint if one is due.
     pub(super) fn keep(&mut self) -> Result<(), Problem> {
         if self.saved.elapsed() < BETWEEN_CHECKPOINTS { Ok(()) } else { self.save() }
     }
@@ -302,7 +301,7 @@ impl Tally {
         Ok(())
     }
 
-    /// That was all; `is_to_the_end`: every line was looked at.
+    /// Finalises the summary and the checkpoint. `is_to_the_end` is whether the whole input was processed.
     pub(super) fn end_of_all(&mut self, took: Duration, is_to_the_end: bool) -> Result<(), Problem> {
         self.summary.took_ms = in_ms(took);
         self.summary.export_is_whole = self.is_whole();
@@ -311,7 +310,7 @@ impl Tally {
         self.save()
     }
 
-    /// Prints the summary, if somebody still reads.
+    /// Prints the summary, unless the output is closed.
     pub(super) fn print(&mut self, output: &mut Output) -> Result<(), Stop> {
         if !self.is_heard {
             return Ok(());

@@ -22,11 +22,11 @@ pub(super) struct Write<'a> {
     pub(super) version: &'a Wanted,
     /// Whether it carries the context of the read.
     pub(super) replaces: bool,
-    /// `None`: an ordinary write at the present time.
+    /// `None` for an ordinary write with the current timestamp.
     pub(super) origin: Option<Origin>,
 }
 
-/// What is known about a key when it is written.
+/// The state of a key that determines how it is written.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Target {
     pub(super) purpose: Purpose,

@@ -17,7 +17,7 @@ const ENTRY_WIDTH: usize = 20;
 pub(super) struct EntryRow {
     /// `value`, `deleted`, `total`, `member` or `field`.
     entry: &'static str,
-    /// Of a member or a field.
+    /// The member or field name.
     name: Option<JsonBytes>,
     /// A total is a decimal number.
     value: Option<JsonBytes>,

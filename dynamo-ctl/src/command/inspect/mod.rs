@@ -40,13 +40,13 @@ struct Head {
     whereabouts: KeyLocation,
     merged: StoredForm,
     replicas: Vec<ReplicaForm>,
-    /// Of a counter: what each node has added, over all its starts.
+    /// For a counter: each node's contribution, summed over its incarnations.
     totals: Vec<NodeTotal>,
 }
 
 #[derive(Debug, Serialize)]
 struct NodeTotal {
-    /// Null: it is no longer known whose totals these are.
+    /// Null if the node that wrote these totals is no longer known.
     node: Option<String>,
     total: String,
     starts: usize,
@@ -150,7 +150,7 @@ mod tests {
     use super::*;
     use crate::form::sample;
 
-    /// Each member with the node that added it.
+    /// Builds a set from `(member, writing node)` pairs.
     fn set(members: &[(&'static str, u64)]) -> Stored {
         let mut stored = Stored::default();
         for &(member, node) in members {

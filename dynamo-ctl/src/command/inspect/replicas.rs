@@ -19,15 +19,15 @@ pub(super) struct ReplicaForm {
     stored: Option<StoredForm>,
 }
 
-/// What a reader of one record would find.
+/// One stored record, as a read would see it.
 #[derive(Debug, Serialize)]
 pub(super) struct StoredForm {
-    /// Null: it has no value.
+    /// Null if the record has no value.
     #[serde(rename = "type")]
     data_type: Option<&'static str>,
-    /// Of a counter.
+    /// A counter's value.
     value: Option<String>,
-    /// Of a set or a map.
+    /// The number of entries in a set or a map.
     count: Option<usize>,
     expires_ms: Option<u64>,
     /// The write that last changed the TTL of a typed key.
@@ -92,7 +92,7 @@ impl StoredForm {
         &self.holds
     }
 
-    /// When it expires, and who said so.
+    /// Describes the expiry time and the node that set it.
     pub(super) fn expiry(&self) -> Option<String> {
         let by = self.ttl_set_by.as_ref().and_then(|dot| dot.node.as_ref());
         let by = by.map_or_else(String::new, |node| format!(", set by {node}"));

@@ -6,29 +6,28 @@ use shared::wire::telemetry::{Histogram, OperationSample, Sample};
 use super::Memories;
 use crate::units::{duration_for_people, micros_short, moment};
 
-/// Most columns.
 const COLUMNS_MAX: usize = 100;
 
-/// From nothing to very many.
+/// Shades from the lowest count to the highest.
 const SHADES: [char; 5] = ['░', '▒', '▓', '█', '█'];
 
-/// Where nobody remembers anything.
+/// Marks a column without samples.
 const GAP: char = '╳';
 
-/// Requests by time and by how long they took.
+/// Request counts by time and latency.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub(super) struct Heat {
-    /// When the first column begins.
+    /// The start time of the first column.
     from: String,
-    /// How much time a column covers.
+    /// The time span of each column.
     column_ms: u64,
-    /// The upper bounds of the rows, the shortest first; each row begins where the last one ends.
+    /// The upper latency bound of each row, ascending. A row starts where the previous one ends.
     rows_upper_us: Vec<u32>,
-    /// For each column, how many requests are in each row; null: nobody remembers that time.
+    /// The request count of each row, by column; null for a column without samples.
     columns: Vec<Option<Vec<u64>>>,
 }
 
-/// Of one operation, at most so many columns wide.
+/// Builds the heat map of one operation, at most `width` columns wide.
 pub(super) fn heat(memories: &Memories, of: impl Fn(&Sample) -> &OperationSample, width: usize) -> Heat {
     let columns_max = u64::try_from(width.clamp(1, COLUMNS_MAX)).unwrap_or(1);
     let step_ms = memories.resolution.seconds() * 1000;
@@ -58,8 +57,8 @@ pub(super) fn heat(memories: &Memories, of: impl Fn(&Sample) -> &OperationSample
     Heat { from: moment(memories.from_ms), column_ms, rows_upper_us, columns }
 }
 
-/// Doublings from the shortest time to the longest. Buckets of nodes are finer than that and end where doublings do, or at
-/// least never straddle two of them visibly.
+/// Power-of-two row bounds that cover all latencies. The nodes' histogram buckets are finer, and never
+/// noticeably straddle two rows.
 fn rows(times: impl Iterator<Item = u32>) -> Vec<u32> {
     let (mut shortest, mut longest) = (u32::MAX, 0);
     for us in times {
@@ -78,7 +77,7 @@ fn rows(times: impl Iterator<Item = u32>) -> Vec<u32> {
 }
 
 impl Heat {
-    /// How it looks, the longest on top, with this above it; nothing, where there is nothing to see.
+    /// Renders the map under a title, with the highest latency on top. Empty if there were no requests.
     pub(super) fn lines(&self, title: &str) -> Vec<String> {
         let most = self.columns.iter().flatten().flatten().max().copied().unwrap_or(0);
         if most == 0 {
@@ -105,7 +104,7 @@ impl Heat {
     }
 }
 
-/// In steps of a power of the most, so that few are seen beside many.
+/// Uses a logarithmic scale, so that small counts stay visible next to large ones.
 fn shade(count: u64, most: u64) -> char {
     if count == 0 {
         return ' ';

@@ -17,10 +17,10 @@ use shared::wire::telemetry::{Resolution, Sample, Since, Start};
 use crate::prelude::*;
 use crate::units::duration;
 
-/// How long one node may take for a page of what it remembers, unless --timeout says otherwise.
+/// The default timeout for one page of a node's metric history.
 const PATIENCE: Duration = Duration::from_secs(3);
 
-/// Seconds are remembered for so long; what lies before, by tens of them.
+/// How long nodes keep one-second samples. Older history has a resolution of ten seconds.
 const SECONDS_KEPT: Duration = Duration::from_mins(15);
 
 /// Show read and write latency: percentiles by response rank and replica, and a heat map.
@@ -56,13 +56,13 @@ enum By {
     Rank,
 }
 
-/// What was remembered, and by whom.
+/// The metric history collected from the nodes.
 struct Memories {
     quorum: Quorum,
     from_ms: u64,
     to_ms: u64,
     resolution: Resolution,
-    /// By coordinator.
+    /// Samples by coordinator.
     nodes: Vec<(NodeView, Vec<Sample>)>,
     names: Vec<(NodeId, String)>,
     topology: Topology,
@@ -138,14 +138,14 @@ impl Memories {
         known.map_or_else(|| node.to_string(), |(_, name)| name.clone())
     }
 
-    /// Everything that one node coordinated, added up.
+    /// Sums the samples of one coordinator.
     fn sum(samples: &[Sample]) -> Sample {
         let mut sum = Sample::default();
         samples.iter().for_each(|sample| sum.absorb(sample));
         sum
     }
 
-    /// For how many seconds at least one node remembers something.
+    /// The length of the longest history of any node.
     fn seconds(&self) -> u64 {
         let of = |samples: &Vec<Sample>| samples.iter().map(|sample| u64::from(sample.seconds)).sum();
         self.nodes.iter().map(|(_, samples)| of(samples)).max().unwrap_or(0)

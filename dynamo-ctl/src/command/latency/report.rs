@@ -10,22 +10,22 @@ use crate::output::terminal_columns;
 use crate::prelude::*;
 use crate::units::millis_truncated;
 
-/// How wide a heat map is where there is no terminal.
+/// The heat map's width without a terminal.
 const WIDTH: usize = 80;
 
-/// What stands to the left and right of a heat map.
+/// Terminal columns reserved for the heat map's labels and margins.
 const MARGIN: usize = 10;
 
 #[derive(Debug, Serialize)]
 struct LatencyHead {
     from: String,
     to: String,
-    /// How fine what was remembered is.
+    /// The sample resolution.
     resolution_seconds: u64,
-    /// For how long at least one coordinator remembers something.
+    /// The length of the longest history of any coordinator.
     remembered_seconds: u64,
     coordinators: Vec<String>,
-    /// Who did not answer.
+    /// Members that did not respond.
     silent: Vec<String>,
     heat: Heats,
 }
@@ -36,32 +36,33 @@ struct Heats {
     put: Heat,
 }
 
-/// How long one kind of thing took.
+/// Latency statistics for one group of requests or responses.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(super) struct LatencyRow {
     /// `get` or `put`; deletes are puts.
     operation: &'static str,
     /// `all`, `coordinator`, `rank` or `replica`.
     by: &'static str,
-    /// Who, or which rank; empty for all.
+    /// The node name or rank; empty for `all`.
     name: String,
     count: u64,
-    /// Requests that failed and changed nothing; null for parts of requests.
+    /// Requests that failed without effect; null in rank and replica rows.
     failed: Option<u64>,
-    /// Requests of which it is not known whether they were done.
+    /// Requests with an unknown outcome.
     unknown: Option<u64>,
     p50_us: Option<u32>,
     p90_us: Option<u32>,
     p99_us: Option<u32>,
     p999_us: Option<u32>,
     max_us: Option<u32>,
-    /// Of a rank: whether it is the one that makes a request done.
+    /// In a rank row: whether this rank completes the quorum.
     is_quorum: bool,
-    /// Of a replica: how often its answer made a request done.
+    /// In a replica row: how often its response completed the quorum.
     decided: Option<u64>,
-    /// The same in thousandths of all.
+    /// `decided` in thousandths of the total over all replicas.
     decided_permille: Option<u64>,
-    /// Of a replica: percentiles without the round trip between zones. Responses from an unknown distance are left out.
+    /// In a replica row: percentiles without the round trip between zones. Responses from an unknown distance
+    /// are excluded.
     net_p50_us: Option<u32>,
     net_p99_us: Option<u32>,
 }
@@ -98,7 +99,7 @@ impl LatencyRow {
     }
 }
 
-/// One operation, and how to find its part of a sample.
+/// A request type, with its quorum and accessors for its part of a sample.
 struct Operation {
     name: &'static str,
     needed: u8,
@@ -222,7 +223,7 @@ fn replicas(
     rows
 }
 
-/// Who decides, and who is slowest.
+/// Names the replica that completes the most quorums, and the slowest one.
 fn in_words(operation: &Operation, rows: &[LatencyRow]) -> Option<String> {
     let replicas =
         || rows.iter().filter(|row| row.operation == operation.name && row.by == "replica" && row.count > 0);
@@ -280,7 +281,7 @@ pub(super) mod tests {
     use crate::output::Format;
     use crate::output::tests::captured;
 
-    /// A second with gets that took so long.
+    /// A one-second sample with the given `(latency_us, count)` gets.
     pub(in crate::command::latency) fn sample(second: u64, gets: &[(u32, u64)]) -> Sample {
         let latencies = Histogram::new(gets.to_vec()).unwrap();
         let mut sample = Sample {

@@ -103,7 +103,7 @@ impl Verb for NodeConfig {
     }
 }
 
-/// The named node, or else all members by name.
+/// The named node, or else all members sorted by name.
 fn selected<'a>(members: &'a Members, node: Option<&Name>) -> Result<Vec<&'a NodeView>, Problem> {
     let mut nodes = match node {
         Some(node) => vec![members.known(node)?],

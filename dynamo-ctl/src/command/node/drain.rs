@@ -258,7 +258,8 @@ fn is_drained(status: &NodeStatus) -> bool {
     status.drain.is_some_and(|drain| drain.is_drained())
 }
 
-/// Two at a time leave some partitions to one owner that works.
+/// Warns if other members are draining or unreachable, since some partitions may then be left with one
+/// working owner.
 fn warn_of_others(app: &mut App, members: &Members, target: &Target) {
     let is_spared = |other: &&NodeView| {
         target.nodes.iter().all(|node| node.node != other.node) && (other.is_draining || is_away(other))
@@ -275,26 +276,26 @@ fn is_away(node: &NodeView) -> bool {
     matches!(node.liveness, Some(Liveness::Down | Liveness::Suspect))
 }
 
-/// What came of it, for programs.
+/// Machine-readable result of `node drain`.
 #[derive(Debug, Serialize)]
 struct Drained {
     dry_run: bool,
-    /// The node or zone, as it was typed.
+    /// The node or zone, as given on the command line.
     node: String,
     /// Null for a single node.
     zone: Option<String>,
-    /// The nodes that the other fields sum up.
+    /// The nodes that the other fields aggregate.
     nodes: Vec<String>,
-    /// Whether it leaves its work to others.
+    /// Whether any of the nodes is in drain mode.
     draining: bool,
-    /// Whether nothing is left to wait for.
+    /// Whether the drain is complete.
     #[serde(rename = "drained")]
     is_over: bool,
-    /// Requests that it still coordinates.
+    /// Requests that the nodes still coordinate.
     coordinating: u64,
-    /// Hints on their way to members that answer.
+    /// Hints still to be delivered to reachable members.
     hints: u64,
-    /// Hints that it keeps in all.
+    /// All hints held, including those for unreachable members.
     hints_kept: u64,
 }
 

@@ -38,7 +38,7 @@ impl Verb for NodeList {
     }
 }
 
-/// What one would do about those who wait.
+/// Suggests next steps for waiting nodes.
 fn notes(view: &ClusterView) -> Vec<String> {
     let is_staged = |node: &NodeView| view.staged.iter().any(|staged| lookup::is_about(&staged.change, node));
     let waiting = view.nodes.iter().filter(|node| node.status == Status::Waiting && !is_staged(node));
@@ -58,7 +58,6 @@ fn notes(view: &ClusterView) -> Vec<String> {
     join.into_iter().chain(others).collect()
 }
 
-/// The cluster that they belong to.
 #[derive(Debug, Serialize)]
 struct NodesHead {
     cluster: String,

@@ -173,7 +173,8 @@ impl Verb for NodeRemove {
     }
 }
 
-/// Asks for consent to take a member for lost, with what is at risk. What the cluster would refuse is refused before.
+/// Explains the risk of declaring a member lost, and asks for confirmation. Plans the change first, so that
+/// an invalid one fails before the prompt.
 async fn consent_to_lose(
     app: &mut App,
     members: &Members,
@@ -262,7 +263,7 @@ impl Verb for NodeZone {
     }
 }
 
-/// Whether a member is in the zone, or is staged to be.
+/// Fails unless the zone has a current or staged member.
 fn is_known(zone: &Name, view: &ClusterView) -> Result<(), Problem> {
     let members = view.nodes.iter().filter(|node| !matches!(node.status, Status::Waiting | Status::Left));
     let staged = view.staged.iter().filter_map(|staged| match &staged.change {
@@ -292,7 +293,7 @@ struct DryRun {
     dry_run: bool,
 }
 
-/// Nodes, each of which must be named once.
+/// Fails if a node is listed twice.
 fn each_once(nodes: Vec<&NodeView>) -> Result<Vec<&NodeView>, Problem> {
     let mut seen = BTreeSet::new();
     match nodes.iter().find(|node| !seen.insert(node.node)) {

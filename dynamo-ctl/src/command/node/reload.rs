@@ -1,4 +1,4 @@
-//! `node reload`: has a node reread its configuration file and certificates.
+//! `node reload`: makes a node reread its configuration file and certificates.
 
 use shared::wire::control::Command;
 

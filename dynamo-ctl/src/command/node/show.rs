@@ -88,7 +88,7 @@ fn lines(node: &NodeForm) -> Vec<String> {
     lines
 }
 
-/// What one would do next.
+/// Suggests the next step for a waiting node.
 fn next(form: &NodeForm, node: &NodeView, view: &ClusterView) -> Option<String> {
     if node.status != Status::Waiting || !form.staged.is_empty() {
         return None;

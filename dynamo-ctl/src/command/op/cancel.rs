@@ -64,7 +64,7 @@ impl Verb for OpCancel {
     }
 }
 
-/// What came of it, for programs.
+/// Machine-readable result of `op cancel`.
 #[derive(Debug, serde::Serialize)]
 struct Cancelling {
     operation: String,

@@ -18,13 +18,13 @@ use crate::progress::{Display, Mode};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// How long one look may take, unless DYNAMO_TIMEOUT says otherwise.
+/// The timeout of one poll, unless DYNAMO_TIMEOUT is set.
 const LOOK_MAX: Duration = Duration::from_secs(2);
 
-/// How long a member may take to tell of its transfers, lest a dead one holds up the bars of the others.
+/// The timeout for a member's transfer report, so that a dead node does not stall the progress bars.
 const TRANSFERS_MAX: Duration = Duration::from_millis(700);
 
-/// For so long nobody may answer, or nobody know the operation, before this ends. The operation does not.
+/// Stop waiting once no member has reported the operation for this long. The operation itself continues.
 const SILENCE_MAX: Duration = Duration::from_mins(2);
 
 /// Wait for an operation to finish, and show its progress.
@@ -72,7 +72,7 @@ impl Verb for OpWait {
     }
 }
 
-/// Watches an operation until it is over.
+/// Polls an operation until it ends, showing its progress.
 pub(crate) async fn wait(
     app: &mut App,
     members: Members,
@@ -110,17 +110,17 @@ pub(crate) async fn wait(
     }
 }
 
-/// An operation that is watched.
+/// The polling state for one operation.
 struct Watch {
     id: OperationId,
     members: Members,
     tracker: Tracker,
-    /// As it was last told.
+    /// The operation's last reported state.
     operation: Option<Operation>,
     begun: Instant,
-    /// When somebody last told of it.
+    /// When a member last reported the operation.
     told: Instant,
-    /// How far it was when the ring was last asked for: waiting, joint, handed over, settled.
+    /// The partition counts when the ring was last fetched: waiting, joint, handed over, settled.
     counted: Option<[u32; 4]>,
 }
 
@@ -138,7 +138,7 @@ impl Watch {
         }
     }
 
-    /// Asks whoever answers how far it is. Fails when nobody has for too long.
+    /// Fetches progress from any reachable member. Fails after [`SILENCE_MAX`] without a report.
     async fn look(&mut self) -> Result<(), Problem> {
         match self.members.refresh().await {
             Err(problem) if self.told.elapsed() > SILENCE_MAX || problem.exit == Exit::NotAuthorised => {
@@ -168,7 +168,8 @@ impl Watch {
         Ok(())
     }
 
-    /// Nobody tells of it any more: if it is in the history of the ring, it is over; else it may not have been told yet.
+    /// Handles an operation that is missing from the member's list. It is done if the ring history has it;
+    /// otherwise the member may not know of it yet.
     fn look_back(&mut self) -> Result<(), Problem> {
         let in_history = self.members.view.history.iter().any(|change| change.operation == Some(self.id));
         if let (true, Some(operation)) = (in_history, &mut self.operation) {

@@ -48,7 +48,8 @@ impl Verb for PlanApply {
     }
 }
 
-/// Whether just these changes are staged. Others must not be: together they would be another plan.
+/// Whether exactly these changes are staged. Fails if others are, because the combination would be a
+/// different plan.
 pub(super) fn is_staged(staged: &PlanQuery, changes: &PlanQuery) -> Result<bool, Problem> {
     if *staged == PlanQuery::default() {
         return Ok(false);
@@ -62,7 +63,7 @@ pub(super) fn is_staged(staged: &PlanQuery, changes: &PlanQuery) -> Result<bool,
         .try_this("commit them, or discard them with `dynamo-ctl plan clear`"))
 }
 
-/// Whether the cluster makes the same plan of the changes as when the file was written.
+/// Fails unless the changes still produce the plan that the file names.
 fn is_the_same(id: PlanId, now: Option<&str>) -> Result<(), Problem> {
     let now = now.unwrap_or_default();
     if id.to_string() == now {

@@ -44,7 +44,7 @@ impl Verb for PlanClear {
     }
 }
 
-/// What is staged under these numbers.
+/// Selects staged changes by number, or all if no number is given.
 fn chosen(mut staged: Vec<StagedForm>, numbers: &[u64]) -> Result<Vec<StagedForm>, Problem> {
     if let Some(number) = numbers.iter().find(|number| staged.iter().all(|known| known.number != **number)) {
         let unknown = Problem::new(

@@ -15,12 +15,12 @@ use crate::members::strange;
 use crate::poll::Poller;
 use crate::prelude::*;
 
-/// Who has missed answers is heard again within this time, or called down.
+/// A suspect node either responds again or is marked down within this time.
 const UNTIL_HEARD: Duration = Duration::from_secs(10);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// What committing without a majority risks; told before it is done.
+/// The warnings shown before a commit without a majority.
 const RISKS: [&str; 4] = [
     "committing without a majority forks the cluster metadata into a new lineage.",
     "split-brain risk: if the unreachable members are still running, both sides will accept writes.",
@@ -74,7 +74,7 @@ pub(super) struct PlanCommit {
     dry_run: bool,
 }
 
-/// What came of it, for programs.
+/// Machine-readable result of `plan commit`.
 #[derive(Debug, Serialize)]
 struct Committed {
     operation: String,
@@ -112,7 +112,8 @@ impl Verb for PlanCommit {
         }
         self.consent(&mut app.output, &members.view, &plan).await?;
         let (version, operation) = match self.commit(app, &members, id, &plan).await {
-            // To count a plan of a large ring holds a node up: others may miss its answers at the very moment of the commit.
+            // Planning a large ring stalls a node, so its peers may briefly suspect it at the moment of the
+            // commit. Retry once.
             Err(Stop::Problem(refused)) if refused.exit == Exit::Refused && !self.insist => {
                 let again = self.once_all_are_heard(&mut members).await?;
                 if report::blocked(&again, false).is_some() || again.plan != plan.plan {
@@ -135,7 +136,7 @@ impl Verb for PlanCommit {
 }
 
 impl PlanCommit {
-    /// The plan, once nobody stands in its way any more who has only missed answers.
+    /// Fetches the plan, waiting while its only blockers are suspect nodes.
     async fn once_all_are_heard(&self, members: &mut Members) -> Result<PlanForm, Problem> {
         let poller = Poller::new(POLL_INTERVAL, Some(UNTIL_HEARD));
         loop {
@@ -198,7 +199,7 @@ impl PlanCommit {
     }
 }
 
-/// Whether nothing stands in the way but nodes that do not answer just now, and that nobody calls down.
+/// Whether the plan is blocked only by nodes that are unreachable but not yet marked down.
 fn is_only_unheard(plan: &PlanForm, view: &ClusterView) -> bool {
     let is_down = |name: &String| {
         let node = view.nodes.iter().find(|node| node.name.as_str() == name);
@@ -209,7 +210,7 @@ fn is_only_unheard(plan: &PlanForm, view: &ClusterView) -> bool {
     !plan.blockers.is_empty() && plan.blockers.iter().all(is_unheard)
 }
 
-/// Whether anything is staged that could be the plan that was read.
+/// Fails if nothing is staged, since the plan that the user reviewed is then gone.
 fn is_still_staged(read: PlanId, view: &ClusterView, report: &ReplicationReport) -> Result<(), Problem> {
     if has_plan(view, report) {
         return Ok(());
@@ -223,7 +224,7 @@ fn is_still_staged(read: PlanId, view: &ClusterView, report: &ReplicationReport)
     })
 }
 
-/// The id to commit: of the plan that is staged now, which must be the one that was read.
+/// Returns the id of the staged plan. Fails if the user asked for a different one.
 fn pinned(read: Option<PlanId>, now: &PlanForm) -> Result<PlanId, Problem> {
     let now_id = file::id(now)?.ok_or_else(strange)?;
     match read {

@@ -46,25 +46,24 @@ impl Verb for PlanDiff {
     }
 }
 
-/// What is compared.
+/// Labels of the two rings being compared.
 #[derive(Debug, Serialize)]
 pub(crate) struct Compared {
     from: String,
     to: String,
 }
 
-/// A partition whose replicas are others.
+/// A partition whose replica list changes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(crate) struct Changed {
-    /// Which.
     pub(crate) partition: u32,
-    /// In order.
+    /// The old owners, in preference order.
     pub(crate) before: Vec<String>,
-    /// In order.
+    /// The new owners, in preference order.
     pub(crate) after: Vec<String>,
 }
 
-/// Partitions that change, as a result.
+/// Builds the output document for a list of reassigned partitions.
 pub(crate) fn document(from: String, to: String, items: Vec<Changed>) -> Document<Compared, Changed> {
     let changed = count(items.len() as u64, "partition");
     let lines = vec![format!("from {from} to {to}: {changed} reassigned")];
@@ -84,7 +83,7 @@ fn moves(plan: &PlanForm) -> (String, String, Vec<Changed>) {
     (format!("ring version {}", plan.base_ring_version), called(plan), moves.collect())
 }
 
-/// What two plans that start from the same ring leave different.
+/// Compares the results of two plans with the same base ring.
 fn between(first: &PlanForm, second: &PlanForm) -> Result<(String, String, Vec<Changed>), Problem> {
     if (&first.cluster, first.base_ring_version) != (&second.cluster, second.base_ring_version) {
         return Err(Problem::new(Exit::Conflict, "other-base", "the plans are based on different rings")
@@ -97,7 +96,7 @@ fn between(first: &PlanForm, second: &PlanForm) -> Result<(String, String, Vec<C
     let (_, to, second) = moves(second);
     let mut ends: BTreeMap<u32, Changed> = BTreeMap::new();
     for Changed { partition, before, after } in first {
-        // Where the second plan does nothing it stays as it was.
+        // Unless the second plan also moves this partition, it keeps the owners of the base ring.
         ends.insert(partition, Changed { partition, before: after, after: before });
     }
     for step in second {

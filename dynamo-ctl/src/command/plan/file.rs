@@ -12,10 +12,10 @@ use crate::form::plan::{KIND, PlanFile, PlanForm};
 use crate::problem::{Problem, SCHEMA};
 use crate::stdio;
 
-/// Longer than a plan of the largest ring.
+/// Larger than any plan for the largest ring.
 const FILE_BYTES_MAX: usize = 64 << 20;
 
-/// The plan in a file, or in standard input for `-`.
+/// Reads a plan from a file, or from standard input for `-`.
 pub(super) async fn read(path: &Path) -> Result<PlanFile, Problem> {
     let text = stdio::text(path, FILE_BYTES_MAX).await?;
     parse(&text).map_err(|reason| {
@@ -39,7 +39,7 @@ fn parse(text: &str) -> Result<PlanFile, String> {
     Ok(file)
 }
 
-/// The changes in it, as nodes take them.
+/// Converts the plan's changes to their wire form.
 pub(super) fn changes(plan: &PlanForm) -> Result<PlanQuery, Problem> {
     let wrong = |reason: String| Problem::new(Exit::Usage, "not-a-plan", "invalid plan").because(reason);
     match change::parse(&plan.changes) {
@@ -48,7 +48,7 @@ pub(super) fn changes(plan: &PlanForm) -> Result<PlanQuery, Problem> {
     }
 }
 
-/// Its id, where it has one.
+/// Parses the plan's id, if it has one.
 pub(super) fn id(plan: &PlanForm) -> Result<Option<PlanId>, Problem> {
     let id = plan.plan.as_deref().map(str::parse).transpose();
     id.map_err(|error: shared::id::NotAnId| {
@@ -56,7 +56,7 @@ pub(super) fn id(plan: &PlanForm) -> Result<Option<PlanId>, Problem> {
     })
 }
 
-/// Whether it was made for this cluster, and for its ring as it is now.
+/// Checks that the plan was made for this cluster and its current ring.
 pub(super) fn check(plan: &PlanForm, view: &ClusterView) -> Result<(), Problem> {
     if plan.cluster != view.cluster.to_string() {
         return Err(Problem::new(Exit::Refused, "other-cluster", "the plan is for another cluster")
@@ -93,7 +93,7 @@ fn check_quorum_after(plan: &PlanForm, view: &ClusterView) -> Result<(), Problem
     }
 }
 
-/// These fields describe the cluster before the plan, and are optional.
+/// Checks a field that describes the cluster before the plan. 0 means that the file omits it.
 fn stays(field: &str, said: u32, is: u32) -> Result<(), Problem> {
     if said == 0 || said == is {
         return Ok(());

@@ -61,14 +61,14 @@ impl Verb for PlanPropose {
     }
 }
 
-/// What was asked for.
+/// The parameters of the request.
 #[derive(Debug, Serialize)]
 struct Asked {
     objective: Objective,
     moves_max: Option<u32>,
 }
 
-/// A way to balance.
+/// One rebalancing option.
 #[derive(Debug, Serialize)]
 struct Candidate {
     title: String,
@@ -82,7 +82,7 @@ impl Candidate {
         Self { title: proposal.title.clone(), why: proposal.why.clone(), plan }
     }
 
-    /// Why one would want it, and the commands that stage it.
+    /// The option's rationale, and the commands that stage it.
     fn how(&self) -> Vec<String> {
         let mut lines = vec![format!("{}: {}", self.title, self.why)];
         if self.plan.plan.changes.is_empty() {

@@ -10,13 +10,13 @@ use crate::problem::{Problem, Stop};
 use crate::text::{aligned, becomes, few};
 use crate::units::{bytes_for_people, count, duration_for_people, percent};
 
-/// Pairs that are shown unless all are asked for.
+/// Maximum node pairs shown without `-o wide`.
 const PAIRS_SHOWN_MAX: usize = 16;
 
-/// Partitions that stand for all of their kind.
+/// Maximum partitions listed as examples.
 const EXAMPLES_MAX: usize = 5;
 
-/// What it is, and what it would do.
+/// Describes the plan's changes and their effects.
 pub(super) fn summary(plan: &PlanForm) -> Vec<String> {
     let id = plan.plan.as_deref().unwrap_or("without an id");
     let mut lines = vec![format!("plan {id}  from ring version {}", plan.base_ring_version)];
@@ -59,7 +59,7 @@ fn effects(plan: &PlanForm) -> [String; 5] {
     ]
 }
 
-/// Who sends to whom.
+/// Lists the transfers by source and target node.
 pub(super) fn pairs(plan: &PlanForm, all: bool) -> Vec<String> {
     let shown = if all { plan.pairs.len() } else { PAIRS_SHOWN_MAX };
     let rows: Vec<Vec<String>> = plan
@@ -82,7 +82,7 @@ pub(super) fn pairs(plan: &PlanForm, all: bool) -> Vec<String> {
     lines
 }
 
-/// What stands in the way, node by node, and what an operator should know.
+/// Lists the blockers by node, followed by the warnings.
 pub(super) fn objections(plan: &PlanForm) -> Vec<String> {
     let mut by_node: BTreeMap<Option<&str>, Vec<&BlockerForm>> = BTreeMap::new();
     for blocker in &plan.blockers {
@@ -102,12 +102,12 @@ fn one(blocker: &BlockerForm) -> String {
     format!("{}: {}{partitions}{insist}", blocker.code, blocker.reason)
 }
 
-/// What kind of thing is in the way, and where.
+/// A blocker's code and node.
 fn in_short(blocker: &BlockerForm) -> String {
     format!("{} ({})", blocker.code, blocker.node.as_deref().unwrap_or("the cluster"))
 }
 
-/// Why it cannot be committed, if it cannot. The reasons in full are among the [`objections`].
+/// The error for a blocked plan, if it is blocked. [`objections`] has the full reasons.
 pub(super) fn blocked(plan: &PlanForm, insists: bool) -> Option<Problem> {
     let left: Vec<&BlockerForm> =
         plan.blockers.iter().filter(|blocker| !(insists && blocker.may_insist)).collect();
@@ -123,7 +123,7 @@ pub(super) fn blocked(plan: &PlanForm, insists: bool) -> Option<Problem> {
     })
 }
 
-/// Prints a plan: for people a report, for programs what `plan apply` reads.
+/// Prints a plan as a report, or in machine formats as the file that `plan apply` reads.
 pub(crate) fn print(output: &mut Output, plan: PlanFile, first: Option<&str>) -> Result<(), Stop> {
     let is_wide = output.format() == Format::Wide;
     let mut lines: Vec<String> = first.map(str::to_owned).into_iter().collect();

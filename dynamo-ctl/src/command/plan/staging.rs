@@ -23,7 +23,7 @@ pub(super) fn has_plan(view: &ClusterView, report: &ReplicationReport) -> bool {
     staged(view, report) != PlanQuery::default() || ReplicationForm::new(report, view).needs_restoring()
 }
 
-/// The plan of what is staged. There is none where nothing is.
+/// Fetches the plan for the staged changes. Fails if nothing is staged.
 pub(super) async fn of_what_is_staged(members: &Members) -> Result<PlanFile, Problem> {
     let report = members.replication().await?;
     if !has_plan(&members.view, &report) {
@@ -33,7 +33,7 @@ pub(super) async fn of_what_is_staged(members: &Members) -> Result<PlanFile, Pro
     plan(members, PlanQuery::default(), &report).await
 }
 
-/// The plan of these changes on top of what is staged.
+/// Fetches the plan for these changes together with the staged ones.
 pub(crate) async fn of_these(members: &Members, changes: PlanQuery) -> Result<PlanFile, Problem> {
     check_protocol(members, &changes)?;
     plan(members, changes, &members.replication().await?).await
@@ -61,7 +61,7 @@ fn check_protocol(members: &Members, changes: &PlanQuery) -> Result<(), Problem>
         .try_this("upgrade every node, then run `dynamo-ctl upgrade finish`"))
 }
 
-/// [`stage_all`] for changes of members.
+/// [`stage_all`] for membership changes.
 pub(crate) async fn stage(
     app: &mut App,
     members: &Members,
@@ -71,7 +71,7 @@ pub(crate) async fn stage(
     stage_all(app, members, PlanQuery::new(changes, None), dry_run).await
 }
 
-/// Stages changes and says how to go on; or shows the plan that they would give.
+/// Stages changes and prints the next steps. A dry run shows the resulting plan instead.
 pub(crate) async fn stage_all(
     app: &mut App,
     members: &Members,

@@ -95,7 +95,7 @@ impl ProfileAdd {
         for certificate in &self.certificates {
             let cert = absolute(certificate)?;
             let key = cert.with_extension("key");
-            // The authority's certificate is looked for beside it; that it is not there would be the smaller news.
+            // Check the certificate first, or a wrong path would be reported as a missing CA file next to it.
             fs::metadata(&cert).map_err(|error| Problem::file("read", certificate, &error))?;
             let credentials = Credentials::read(&profile.ca, &cert, &key)
                 .map_err(|error| Problem::new(Exit::Usage, "certificate", error.to_string()))?;

@@ -32,7 +32,6 @@ impl Verb for ProfileList {
     }
 }
 
-/// One profile.
 #[derive(Debug, Serialize)]
 struct ProfileRow {
     name: String,

@@ -26,7 +26,7 @@ impl Verb for ProfileShow {
     }
 }
 
-/// One profile, its paths absolute.
+/// A profile with absolute paths.
 #[derive(Debug, Serialize)]
 struct ProfileForm {
     name: String,

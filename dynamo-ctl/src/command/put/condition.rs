@@ -55,7 +55,7 @@ pub(crate) fn check(key: &Key, updated: &Updated) -> Result<(), Problem> {
 /// Describes an applied update like a plain write.
 pub(crate) fn written(map: &ClusterMap, bucket: &Name, key: &Key, updated: Updated) -> Written {
     let found = map.bucket_named(bucket);
-    // While the replication factor changes, the key may have another number of owners than N.
+    // While the replication factor changes, the key may have more or fewer than N owners.
     let owners = found.and_then(|(id, _)| u8::try_from(map.owners_of(Token::of(id, key)).len()).ok());
     Written {
         context: updated.context,

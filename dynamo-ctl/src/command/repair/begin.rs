@@ -28,7 +28,7 @@ pub(super) struct TaskArgs {
     pub(super) dry_run: bool,
 }
 
-/// Has everybody in question begin, and waits if that is wanted.
+/// Starts the task on the selected nodes, and waits for it with --wait.
 pub(super) async fn begin(
     app: &mut App,
     kind: TaskKind,
@@ -91,27 +91,27 @@ pub(super) async fn begin(
     judged.map(|()| Exit::Ok).map_err(Stop::from)
 }
 
-/// What became of the task at a node.
+/// The state of the task on one node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Outcome {
-    /// It would be asked.
+    /// Dry run.
     WouldBegin,
-    /// It is under way.
+    /// Running.
     Begun,
-    /// It is over.
+    /// Completed.
     Done,
-    /// It is over, and some of it could not be done.
+    /// Ended with some of its work undone.
     Incomplete,
-    /// It was not begun.
+    /// Failed to start.
     Failed,
-    /// Whether it was begun is not known.
+    /// May or may not have started.
     Unknown,
-    /// The node was started again, which ended it.
+    /// Aborted by a restart of the node.
     Lost,
-    /// Somebody began another one in its place.
+    /// Replaced by a newer task.
     Superseded,
-    /// The node does not answer any more.
+    /// The node stopped responding.
     Silent,
 }
 
@@ -131,7 +131,7 @@ impl Outcome {
     }
 }
 
-/// A node, and what became of its task.
+/// The task's result on one node.
 #[derive(Debug, Serialize)]
 pub(crate) struct TaskRow {
     node: String,
@@ -140,7 +140,7 @@ pub(crate) struct TaskRow {
     pub(super) outcome: Outcome,
     #[serde(skip)]
     pub(super) task: Option<Task>,
-    /// As it was last told; null: it was not.
+    /// The last reported state of the task; null if there was no report.
     #[serde(rename = "told")]
     form: Option<TaskForm>,
     code: Option<&'static str>,
@@ -177,11 +177,11 @@ impl TaskRow {
     }
 }
 
-/// Whether all of them did what was asked for.
+/// Fails if any node did not start or complete the task, or if corruption remains.
 fn judge(lines: &[TaskRow]) -> Result<(), Problem> {
     let failed: Vec<&Problem> = lines.iter().filter_map(|line| line.problem.as_ref()).collect();
     if let Some(first) = failed.first() {
-        // Where nobody did it, the reason says more than the number.
+        // If every node failed, the cause is more useful than the count.
         return Err(if failed.len() == lines.len() {
             (*first).clone()
         } else {
@@ -218,7 +218,7 @@ fn judge(lines: &[TaskRow]) -> Result<(), Problem> {
     Ok(())
 }
 
-/// What was asked for, for programs.
+/// The parameters of the task.
 #[derive(Debug, Serialize)]
 struct TasksHead {
     task: TaskKind,

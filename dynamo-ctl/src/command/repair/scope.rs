@@ -22,14 +22,15 @@ pub(super) struct ScopeArgs {
     node: Vec<Name>,
 }
 
-/// The same with ids, and everybody who is to be asked.
+/// A resolved scope, and the nodes that run the task.
 pub(super) struct Assignment {
     pub(super) scope: Scope,
     pub(super) nodes: Vec<NodeView>,
 }
 
 impl ScopeArgs {
-    /// Finds the names. A partition is asked of its owners only; nobody is compared with himself.
+    /// Resolves the names. A partition's task runs only on its owners, and `peer` is excluded so that no node
+    /// repairs against itself.
     pub(super) async fn find(
         &self,
         members: &Members,
@@ -66,7 +67,7 @@ impl ScopeArgs {
     }
 }
 
-/// Those who hold the partition, or take it in. Somebody who was named and does not is a mistake.
+/// Keeps the partition's current and incoming owners. Fails if an explicitly named node is neither.
 fn owners_among(
     nodes: Vec<NodeView>,
     partition: PartitionId,
@@ -89,13 +90,13 @@ fn owners_among(
     Ok(nodes.into_iter().filter(holds).collect())
 }
 
-/// Some of those who were asked did not do it.
+/// The error for a request that failed on only some nodes.
 pub(super) fn partly(failed: usize, of: usize, what: &str, first: &Problem) -> Problem {
     let error = format!("{failed} of {} {what}", count(of as u64, "node"));
     Problem::new(Exit::Partly, "nodes-missing", error).because(first.why())
 }
 
-/// What a bucket is called, or its id where it is gone.
+/// A bucket's name, or its id if it was deleted.
 pub(super) fn bucket_name(map: &ClusterMap, id: BucketId) -> String {
     map.buckets.get(&id).map_or_else(|| id.to_string(), |bucket| bucket.name.to_string())
 }

@@ -7,7 +7,7 @@ use crate::form::repair::{RepairForm, held_up};
 use crate::prelude::*;
 use crate::text::aligned;
 
-/// How long a member may take before the others are shown without it.
+/// The default timeout, after which a member is left out.
 const PATIENCE: Duration = Duration::from_secs(2);
 
 /// Show the state of anti-entropy repair, tombstone collection and quarantine.
@@ -50,16 +50,15 @@ impl Verb for RepairStatus {
     }
 }
 
-/// What belongs to all of it.
 #[derive(Debug, Serialize)]
 struct RepairsHead {
-    /// Who holds up reaping, and why.
+    /// The nodes that block tombstone collection, with the reasons.
     held_up: Vec<String>,
-    /// Who did not answer.
+    /// Members that did not respond.
     silent: Vec<String>,
 }
 
-/// The table, and what stands below it for people.
+/// Returns the document, and the detail lines to print below its table.
 fn document(
     items: Vec<RepairForm>,
     silent: &[(String, Problem)],

@@ -17,14 +17,14 @@ use crate::progress::tasks::{NodeReport, TasksReport};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
-/// How long one look may take, unless DYNAMO_TIMEOUT says otherwise.
+/// The timeout of one poll, unless DYNAMO_TIMEOUT is set.
 const LOOK_MAX: Duration = Duration::from_secs(2);
 
-/// A node that has not answered for so long is not waited for any more: its task has most likely ended with it.
+/// Stop waiting for a node that is unreachable for this long, since its task has probably died with it.
 const SILENCE_MAX: Duration = Duration::from_secs(20);
 
-/// Watches these nodes until their tasks are over, and notes in the lines what became of them. What is returned inside is
-/// that the time was over before.
+/// Polls the nodes until their tasks end, and records the outcomes in `lines`. The inner error means that the
+/// wait timed out.
 pub(super) async fn wait(
     app: &mut App,
     members: Members,
@@ -64,7 +64,7 @@ pub(super) async fn wait(
     Ok(ended)
 }
 
-/// Tasks that are watched.
+/// The polling state for the tasks of all nodes.
 struct Watch {
     kind: TaskKind,
     scope: Scope,
@@ -73,12 +73,12 @@ struct Watch {
     pace: Rate,
 }
 
-/// A node, and its task as it was last told.
+/// A node and the last reported state of its task.
 struct Watched {
     node: NodeView,
     outcome: Outcome,
     task: Option<Task>,
-    /// When it last answered.
+    /// When the node last responded.
     told: Instant,
 }
 
@@ -87,7 +87,7 @@ impl Watched {
         self.outcome != Outcome::Begun
     }
 
-    /// Takes in what the node says.
+    /// Updates the outcome from the node's repair status.
     fn note(&mut self, kind: TaskKind, scope: &Scope, status: &RepairStatus) {
         self.told = Instant::now();
         let latest = status.tasks.iter().filter(|task| task.kind == kind).max_by_key(|task| task.started_ms);
@@ -141,7 +141,7 @@ impl Watch {
         self.nodes.iter().all(Watched::is_over)
     }
 
-    /// Asks everybody whose task is not over.
+    /// Polls every node whose task is still running.
     async fn look(&mut self, members: &Members) {
         let (ids, addresses): (Vec<NodeId>, Vec<_>) = self
             .nodes

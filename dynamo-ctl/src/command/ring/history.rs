@@ -32,11 +32,11 @@ struct Version {
     number: u64,
     at: String,
     author: String,
-    /// Null: the founding.
+    /// Null for the bootstrap.
     operation: Option<String>,
     changes: Vec<ChangeForm>,
     replicas_moved: u32,
-    /// Whether the ring before it can be rebuilt.
+    /// Whether the previous ring can be reconstructed.
     is_remembered: bool,
 }
 

@@ -33,7 +33,7 @@ impl Verb for RingOwners {
         let (map, ring) = (members.map().await?, members.ring().await?);
         let mut document = self.document(&key, &map, &members.view, &ring)?;
         if app.output.format() == Format::Name {
-            // Names do not say what their nodes are to the key.
+            // `-o name` shows no roles, so list only the owners.
             document.items.retain(|line| line.role == Role::Owner);
         }
         app.output.document(&document)?;
@@ -78,7 +78,7 @@ fn in_words(partition: &PartitionView) -> &'static str {
     }
 }
 
-/// What a node is to a partition.
+/// A node's role for a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 enum Role {
@@ -87,7 +87,8 @@ enum Role {
     Fallback,
 }
 
-/// Owners in order, then those to come, then the next distinct nodes clockwise (Dynamo §4.6).
+/// The preference list: current owners, incoming owners, then the next distinct nodes clockwise (Dynamo
+/// §4.6).
 fn places(id: PartitionId, here: &PartitionView, ring: &RingView) -> Vec<(Role, NodeId)> {
     let from = (id.0 as usize).min(ring.partitions.len());
     let (before, after) = ring.partitions.split_at(from);
@@ -103,7 +104,7 @@ fn places(id: PartitionId, here: &PartitionView, ring: &RingView) -> Vec<(Role, 
     places
 }
 
-/// Where the key lies.
+/// The key's position on the ring.
 #[derive(Debug, Serialize)]
 struct OwnersHead {
     bucket: String,
@@ -121,7 +122,7 @@ struct OwnerRow {
     role: Role,
     zone: Option<String>,
     address: Option<String>,
-    /// Null: not known.
+    /// Null if unknown.
     liveness: Option<Liveness>,
     #[serde(skip)]
     seen: Cell,

@@ -4,19 +4,19 @@ use shared::wire::cluster::{ClusterView, RingView};
 
 use crate::prelude::*;
 
-/// So many changes nodes remember at most: where there are fewer, there never were more.
+/// The most ring changes that nodes retain. A shorter history is therefore complete.
 const CHANGES_REMEMBERED: usize = 32;
 
 /// Replica lists by partition.
 pub(super) type Lists = Vec<Vec<NodeId>>;
 
-/// The ring that is declared now: the one that moving partitions move to.
+/// The current ring, with moving partitions at their target owners.
 pub(super) fn present(ring: &RingView) -> Lists {
     let lists = ring.partitions.iter().map(|partition| partition.next.as_ref().unwrap_or(&partition.owners));
     lists.cloned().collect()
 }
 
-/// The version in which the newest change of the ring began.
+/// The ring version at which the latest change started.
 pub(super) fn newest_change(view: &ClusterView) -> Result<u64, Problem> {
     let newest = view.history.iter().find(|change| change.operation.is_some());
     newest
@@ -24,7 +24,7 @@ pub(super) fn newest_change(view: &ClusterView) -> Result<u64, Problem> {
         .ok_or_else(|| Problem::new(Exit::NotFound, "no-such-ring", "the history contains no ring changes"))
 }
 
-/// The ring of a version: what was declared by every change up to it.
+/// Reconstructs the ring as of `version`, with every change up to it fully applied.
 pub(super) fn at(view: &ClusterView, ring: &RingView, version: u64) -> Result<Lists, Problem> {
     if version == 0 || version > view.ring_version {
         return Err(Problem::new(

@@ -77,7 +77,7 @@ fn print(
     Ok(())
 }
 
-/// The ring as a whole, for programs.
+/// Machine-readable summary of the ring.
 #[derive(Debug, Serialize)]
 struct RingHead {
     ring_version: u64,
@@ -86,7 +86,7 @@ struct RingHead {
     nodes: Vec<ShareRow>,
 }
 
-/// What one node holds.
+/// One node's share of the ring.
 #[derive(Debug, Serialize)]
 struct ShareRow {
     name: String,
@@ -98,9 +98,9 @@ struct ShareRow {
     replicas: usize,
     owned_permille: u64,
     ideal_millireplicas: u64,
-    /// Replicas that it is to take in.
+    /// Replicas that the node will receive.
     replicas_in: usize,
-    /// Replicas that it is to give up.
+    /// Replicas that the node will hand off.
     replicas_out: usize,
     #[serde(skip)]
     ideal: String,
@@ -150,13 +150,12 @@ impl Item for ShareRow {
     ];
 }
 
-/// One partition.
 #[derive(Debug, Serialize)]
 struct PartitionRow {
     partition: u32,
     first_token: Option<String>,
     owners: Vec<String>,
-    /// Null: it does not move.
+    /// The next owners; null if the partition is not moving.
     next: Option<Vec<String>>,
     phase: Phase,
 }

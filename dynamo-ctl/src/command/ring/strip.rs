@@ -5,10 +5,10 @@ use shared::wire::cluster::{PartitionView, Phase};
 /// Cells in a row.
 const ROW: usize = 64;
 
-/// Rows at most; beyond that a cell stands for several partitions.
+/// Maximum rows. On a larger ring, each cell covers several partitions.
 const ROWS_MAX: usize = 8;
 
-/// A row for each part of the ring, and what its marks mean. Nothing where nothing moves.
+/// Renders the ring in rows, followed by a legend. Empty if no partition is moving.
 pub(super) fn strip(partitions: &[PartitionView]) -> Vec<String> {
     if partitions.iter().all(|partition| mark(partition) == SETTLED) {
         return Vec::new();
@@ -16,7 +16,7 @@ pub(super) fn strip(partitions: &[PartitionView]) -> Vec<String> {
     let each = partitions.len().div_ceil(ROW * ROWS_MAX).max(1);
     let cells: Vec<char> = partitions
         .chunks(each)
-        // What is least far stands for all of its cell; what is settled for none of the others.
+        // A cell shows its first moving partition, and is settled only if all of its partitions are.
         .map(|cell| cell.iter().map(mark).min_by_key(|mark| *mark == SETTLED).unwrap_or(SETTLED))
         .collect();
     let width = partitions.len().to_string().len();

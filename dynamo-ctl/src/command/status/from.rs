@@ -7,10 +7,10 @@ use shared::wire::look::{Liveness, NodeStatus, PeerStatus};
 use crate::prelude::*;
 use crate::text::aligned;
 
-/// What stands for every member.
+/// The --from argument that selects every member.
 const ALL: &str = "all";
 
-/// Asks those who are to tell, and prints what they see.
+/// Queries the selected nodes, and prints their views of their peers.
 pub(super) async fn run(
     app: &mut App,
     members: &Members,
@@ -32,22 +32,21 @@ pub(super) async fn run(
     Ok(if document.head.amiss == 0 { Exit::Ok } else { Exit::Degraded })
 }
 
-/// What one node answers.
+/// One observer's status response.
 struct Observation {
     node: NodeView,
     answer: Result<NodeStatus, ClientError>,
 }
 
-/// All of it.
 #[derive(Debug, Serialize)]
 struct OpinionsHead {
-    /// The newest version of the declared state that anybody has.
+    /// The newest metadata version of any node.
     state_version: u64,
-    /// Who did not answer, and why.
+    /// The observers that did not respond, with the errors.
     silent: Vec<Silent>,
-    /// Observers whose own version is older.
+    /// Observers with an older metadata version.
     behind: Vec<String>,
-    /// How many of the opinions are not `up`, and how many observers are silent or behind.
+    /// The number of peer views that are not `up`, plus unreachable and stale observers.
     amiss: u64,
 }
 
@@ -57,19 +56,19 @@ struct Silent {
     error: String,
 }
 
-/// How one node sees another.
+/// One node's view of one peer.
 #[derive(Debug, Serialize)]
 struct Opinion {
     observer: String,
-    /// The version of the declared state that the observer has.
+    /// The observer's own metadata version.
     observer_state_version: Option<u64>,
     node: String,
     id: String,
     liveness: Liveness,
     since_ms: u64,
-    /// How many hints the observer keeps for it.
+    /// The number of hints that the observer holds for the peer.
     hints: u64,
-    /// The version of the declared state that the observer has heard it to have.
+    /// The peer's metadata version, as last seen by the observer.
     state_version: Option<u64>,
 }
 
@@ -114,7 +113,7 @@ fn opinion(observer: &NodeView, status: &NodeStatus, peer: &PeerStatus, nodes: &
     }
 }
 
-/// People get a matrix, unless they want columns of a list.
+/// Prints a matrix, unless another format or table options were requested.
 fn print(
     output: &mut Output,
     document: &Document<OpinionsHead, Opinion>,

@@ -13,26 +13,27 @@ use tokio::time::timeout;
 use crate::app::Origin;
 use crate::prelude::*;
 
-/// How long a name may take to be looked up, and somebody at an address that no member has to say who it is: mostly there is nobody.
+/// The timeout for DNS lookups and for probing non-member addresses. It is short because usually nothing
+/// listens there.
 const PATIENCE: Duration = Duration::from_millis(500);
 
-/// So many addresses find a cluster although some of its nodes are down.
+/// Enough addresses to find the cluster even if some nodes are down.
 const ADDRESSES_LEAST: usize = 3;
 
-/// What is to be said of them, in one line; `None`: there are none.
+/// A one-line warning about stale profile addresses; `None` if there are none.
 pub(super) async fn outdated(app: &App, members: &Members) -> Option<String> {
     let (name, profile) = app.profile().ok()?;
     let mut gone: Vec<(&String, Vec<SocketAddr>)> = Vec::new();
     let looked_up = join_all(profile.addresses.chunks(1).map(|text| timeout(PATIENCE, resolve(text)))).await;
     for (text, found) in profile.addresses.iter().zip(looked_up) {
-        // Where no name server answers, nobody knows who is there.
+        // A DNS timeout does not show that the address is stale.
         let Ok(found) = found else { continue };
         let found = found.unwrap_or_default();
         if !members.view.nodes.iter().any(|node| found.contains(&node.address)) {
             gone.push((text, found));
         }
     }
-    // From here a member may have another address than among its like.
+    // This host may reach a member at a different address than its peers do.
     let asked: Vec<SocketAddr> = gone.iter().flat_map(|(_, found)| found).copied().collect();
     let answers = members.observer().clone().with_timeout(PATIENCE).whoami_of_all(&asked).await;
     let is_member = |node| members.members().any(|member| member.node == node);
@@ -57,7 +58,7 @@ pub(super) async fn outdated(app: &App, members: &Members) -> Option<String> {
     })
 }
 
-/// The addresses that are still good, and others in place of those that are not.
+/// The profile's valid addresses, topped up with those of live members.
 fn addresses<'a>(
     profile: &Profile,
     gone: &[&String],
@@ -74,7 +75,7 @@ fn addresses<'a>(
     good
 }
 
-/// The command that writes this profile in place of the one of that name.
+/// The `profile add` command that overwrites the named profile with this one.
 fn adding(name: &Name, profile: &Profile) -> String {
     let mut words = vec![format!("profile add {name} --force")];
     words.extend(profile.addresses.iter().map(|address| format!("--address {}", quoted(address))));

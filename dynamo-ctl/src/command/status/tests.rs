@@ -1,4 +1,4 @@
-//! What `status` makes of what nodes say.
+//! Tests of how `status` interprets the nodes' responses.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -168,7 +168,7 @@ fn a_cluster_without_a_quorum_is_not_only_degraded() {
     assert_eq!(result.head.findings[..2], first);
 }
 
-/// What everybody answers where these do not hear each other, both ways.
+/// The statuses of four nodes when the given links are cut in both directions.
 fn divided(unheard: &[(u64, u64)]) -> Answers<NodeStatus> {
     let sees = |observer: u64, node: u64| PeerStatus {
         node: NodeId(node),
@@ -205,7 +205,7 @@ fn a_node_that_answers_here_and_not_to_the_other_members_is_down() {
 
 #[test]
 fn while_the_ring_changes_targets_are_what_it_changes_to() {
-    // n4 was given up; whatever it holds is to go to the others.
+    // n4 was declared lost, so its partitions move to the other nodes.
     let next = |partition: &PartitionView| {
         partition.owners.contains(&NodeId(4)).then(|| (1..=3).map(NodeId).collect::<Vec<NodeId>>())
     };
@@ -257,7 +257,8 @@ fn what_waits_for_somebody_is_said_and_is_no_reason_to_call_the_cluster_degraded
     assert!(printed(waiting(), Format::Table).contains("\n! 2 records in quarantine, "));
 }
 
-/// Both nodes of a fixture answer, at first with the version before the newest; whether they catch up is said.
+/// Makes both fixture nodes report the previous metadata version in their status. With `catch_up`, a later
+/// query returns the newest.
 fn tell(fixture: &FakeCluster, catch_up: bool) {
     fixture.with(|fake| {
         let newest = fake.view.version;

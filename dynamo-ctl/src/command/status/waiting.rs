@@ -8,13 +8,13 @@ use shared::wire::look::Whoami;
 
 use crate::output::{Column, Document, Item, cell, or_dash};
 
-/// Nodes without a cluster.
+/// The status header before bootstrap.
 #[derive(Debug, Serialize)]
 pub(super) struct NoCluster {
     health: &'static str,
 }
 
-/// A node that waits, or that cannot be reached.
+/// A waiting or unreachable node.
 #[derive(Debug, Serialize)]
 pub(super) struct WaitingRow {
     code: &'static str,
@@ -26,7 +26,7 @@ pub(super) struct WaitingRow {
 }
 
 pub(super) fn waiting(answers: Answers<Whoami>) -> Document<NoCluster, WaitingRow> {
-    // A node may be listed under several names of its address.
+    // The profile may list one node under several addresses.
     let mut known = BTreeSet::new();
     let mut items = Vec::new();
     for (address, answer) in answers {

@@ -1,4 +1,4 @@
-//! `transfer limit`, `pause` and `resume`: how fast data may move.
+//! `transfer limit`, `pause` and `resume`: throttle the transfers of ring changes.
 
 use shared::wire::admin::{Admin, Done};
 use shared::wire::cluster::TransferLimits;
@@ -50,7 +50,7 @@ impl Verb for TransferLimit {
 fn size_or_none(text: &str) -> Result<u64, String> {
     match text {
         "none" => Ok(0),
-        // As it is shown.
+        // Accept the `/s` suffix that the output uses.
         _ => {
             match size(text.trim_end_matches("/s"))? {
                 0 => Err("must be greater than zero; use `none` for no limit, or `transfer pause` to pause"
@@ -102,7 +102,7 @@ impl Verb for TransferResume {
     }
 }
 
-/// The limits for programs; zero bytes a second: no limit.
+/// Machine-readable transfer limits. A rate of 0 bytes per second means unlimited.
 #[derive(Debug, Serialize)]
 pub(super) struct LimitsForm {
     bytes_per_second: u64,
@@ -138,7 +138,7 @@ fn print(output: &mut Output, limits: TransferLimits, first: &str) -> Result<(),
     Ok(())
 }
 
-/// Has the limits set, unless it is only to be said what they would be, and prints them.
+/// Applies the change unless this is a dry run, and prints the resulting limits.
 async fn set(
     app: &mut App,
     members: &Members,

@@ -11,7 +11,7 @@ use crate::members::name_of;
 use crate::output::Format;
 use crate::prelude::*;
 
-/// How long a member may take before the others are shown without it.
+/// The timeout after which a member is left out.
 const PATIENCE: Duration = Duration::from_secs(2);
 
 /// List the running transfers, by pair of nodes.
@@ -62,7 +62,7 @@ impl Verb for TransferList {
     }
 }
 
-/// How much of its time each store gives to what no client waits for, in percent.
+/// The percentage of time that each node allows for background work.
 type Shares = BTreeMap<NodeId, u8>;
 
 fn print(
@@ -98,7 +98,7 @@ struct TransfersHead {
     background: Vec<Activity>,
 }
 
-/// One partition.
+/// The transfer of one partition.
 #[derive(Debug, Clone, Serialize)]
 struct TransferForm {
     partition: u32,
@@ -146,12 +146,12 @@ fn stage(stage: &TransferStage) -> (&'static str, Option<String>) {
     }
 }
 
-/// How much of its time a store gives to transfers.
+/// Formats a background share, or a dash if it is unknown.
 fn percent(percent: Option<u8>) -> String {
     percent.map_or_else(|| "-".to_owned(), |percent| format!("{percent}%"))
 }
 
-/// How much of how much; just how much where more came than was expected.
+/// Formats "copied of expected", or only the copied bytes once they reach the estimate.
 fn of(bytes: u64, expected: u64) -> String {
     if expected <= bytes {
         return bytes_for_people(bytes);
@@ -180,7 +180,7 @@ impl Item for TransferForm {
 }
 
 impl TransferForm {
-    /// Who sends and who takes in, for people; an old copy goes nowhere.
+    /// The source and target to display. An old copy that is being verified or dropped has no target.
     fn ends(&self) -> (String, String) {
         let dash = || "-".to_owned();
         if matches!(self.stage, "verifying" | "dropping") {
@@ -190,7 +190,7 @@ impl TransferForm {
     }
 }
 
-/// Everything between two nodes.
+/// The totals of all transfers between two nodes.
 #[derive(Debug, Default, Serialize)]
 struct PairRow {
     source: String,
@@ -198,7 +198,7 @@ struct PairRow {
     partitions: u64,
     bytes: u64,
     bytes_expected: u64,
-    /// How many are in each stage.
+    /// Partition counts by stage.
     stages: BTreeMap<&'static str, u64>,
     background_percent: Option<u8>,
     reason: Option<String>,

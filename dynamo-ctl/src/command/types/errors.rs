@@ -6,7 +6,7 @@ use crate::prelude::*;
 use crate::problem::StateAfter;
 use crate::text::preview;
 
-/// Fails if an operation did.
+/// Fails if any operation of the update failed.
 pub(crate) fn check(bucket: &Name, key: &Key, updated: &Updated) -> Result<(), Problem> {
     updated.results.iter().find_map(|result| result.as_ref().err()).map_or(Ok(()), |error| {
         let outcome = if updated.is_written { StateAfter::Changed } else { StateAfter::Unchanged };

@@ -32,12 +32,12 @@ impl Lines {
         self.encoding.decode(OsStr::from_bytes(text)).map(Value)
     }
 
-    /// Members, or the names of fields.
+    /// Parses members or field names.
     pub(super) fn parse_names(self, input: &[u8]) -> Result<Vec<Value>, String> {
         self.parse(input, |record| self.decode(record))
     }
 
-    /// Fields with their values.
+    /// Parses fields with their values.
     pub(super) fn parse_pairs(self, input: &[u8]) -> Result<Vec<(Value, Value)>, String> {
         if self.null {
             return pairs(self.parse_names(input)?);
@@ -104,7 +104,7 @@ impl Lines {
         Err(Problem::new(Exit::Partly, "entries-left-out", error).because(cause).try_this(hint).into())
     }
 
-    /// Returns whether it could.
+    /// Prints one entry. Returns false if it had to be skipped.
     fn print_one(self, output: &mut Output, name: &Value, value: Option<&Value>) -> io::Result<bool> {
         let encode = |part: &Value| {
             let text = self.encoding.encode(part.as_bytes());

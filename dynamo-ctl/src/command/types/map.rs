@@ -167,7 +167,7 @@ impl Verb for MapRemove {
     }
 }
 
-// What `list` and `fields` take.
+// Arguments shared by `list` and `fields`.
 #[derive(Debug, Args)]
 struct Listing {
     #[command(flatten)]

@@ -23,7 +23,7 @@ pub(super) struct Source {
     read: ReadArgs,
 }
 
-/// What was read. Its fields head the machine output.
+/// The result of a read. Its fields form the header of the machine output.
 #[derive(Debug, Serialize)]
 pub(super) struct Found {
     bucket: Name,
@@ -86,7 +86,7 @@ impl Found {
         if self.exists { Ok(()) } else { Err(not_found(&self.name, &self.bucket)) }
     }
 
-    /// The same, unless --or-empty was given.
+    /// Fails if the key is missing, unless --or-empty was given.
     pub(super) fn must_exist_unless(&self, or_empty: bool) -> Result<(), Problem> {
         let hint = "a set or map exists only while it is not empty; --or-empty accepts a missing key";
         if or_empty { Ok(()) } else { self.must_exist().map_err(|problem| problem.try_this(hint)) }

@@ -39,7 +39,7 @@ pub(super) struct Target {
     dry_run: bool,
 }
 
-/// What an update did.
+/// Machine-readable result of an update.
 #[derive(Debug, Serialize)]
 struct Done {
     bucket: Name,
@@ -57,11 +57,11 @@ enum Outcome {
     Value(String),
     /// How many members or fields were new.
     Added(i64),
-    /// How many of them the key had.
+    /// How many of the members or fields existed.
     Removed(i64),
 }
 
-/// What an update would do.
+/// Machine-readable output of --dry-run.
 #[derive(Debug, Serialize)]
 struct WouldUpdate {
     verb: &'static str,
@@ -70,7 +70,7 @@ struct WouldUpdate {
 }
 
 impl Target {
-    /// Checked before any input is read.
+    /// Decodes the key. Callers do this first, so that an invalid key fails before any input is read.
     pub(super) fn key(&self) -> Result<Key, Problem> {
         self.place.key(&self.key)
     }
@@ -130,7 +130,7 @@ pub(crate) fn expire(ttl: Option<Duration>, condition: TtlCondition) -> Option<O
     ttl.map(|ttl| Operation::Expire(Expiry::from_time_to_live_ms(Some(in_ms(ttl))), condition))
 }
 
-/// Fails where the key's type or the bucket would make the update fail, or says what it would do.
+/// Checks that the key's type and the bucket allow the update, and prints what it would do.
 pub(crate) async fn dry_run(
     app: &mut App,
     client: &Client,
@@ -181,7 +181,7 @@ fn describe(operation: &Operation) -> String {
     format!("{verb} {}", count(number as u64, noun(type_of(operation))))
 }
 
-/// What the entries of a collection are called.
+/// The noun for a collection's entries.
 pub(crate) fn noun(data_type: DataType) -> &'static str {
     if data_type == DataType::Map { "field" } else { "member" }
 }

@@ -74,12 +74,12 @@ impl Verb for UpgradeFinish {
     }
 }
 
-/// What became of the protocol.
+/// Machine-readable result of `upgrade finish`.
 #[derive(Debug, Serialize)]
 struct Finished {
     dry_run: bool,
     changed: bool,
-    /// The version of the declared state that has it so; null: nothing was changed.
+    /// The metadata version that has the change; null if nothing changed.
     version: Option<u64>,
     before: u16,
     after: u16,

@@ -10,7 +10,7 @@ use crate::members::Members;
 /// The release of a member, or why it is not known.
 pub(super) type Running = (NodeView, Result<Program, String>);
 
-/// What every member runs, by name.
+/// Fetches every member's release, sorted by node name.
 pub(super) async fn releases(app: &App, members: &Members) -> Vec<Running> {
     let mut nodes: Vec<NodeView> = members.members().cloned().collect();
     nodes.sort_by(|one, other| one.name.cmp(&other.name));
@@ -22,12 +22,12 @@ pub(super) async fn releases(app: &App, members: &Members) -> Vec<Running> {
     running.collect()
 }
 
-/// The newest protocol that all of them speak; `None`: not all of them have said so.
+/// The newest protocol that every member supports; `None` if any did not respond.
 pub(super) fn spoken_by_all(running: &[Running]) -> Option<Protocol> {
     running.iter().map(|(_, program)| program.as_ref().ok().map(|program| program.speaks)).min().flatten()
 }
 
-/// Who stands in the way of a protocol that others speak, each in one line.
+/// One line for each member that blocks the upgrade to `newest`.
 pub(super) fn behind(running: &[Running], newest: Protocol) -> Vec<String> {
     let line = |(node, program): &Running| match program {
         Err(error) => Some(format!("{} is unreachable: {error}", node.name)),
@@ -39,7 +39,7 @@ pub(super) fn behind(running: &[Running], newest: Protocol) -> Vec<String> {
     running.iter().filter_map(line).collect()
 }
 
-/// The newest protocol that any of them speaks.
+/// The newest protocol that any member supports.
 pub(super) fn newest(running: &[Running]) -> Protocol {
     running.iter().filter_map(|(_, program)| Some(program.as_ref().ok()?.speaks)).max().unwrap_or_default()
 }

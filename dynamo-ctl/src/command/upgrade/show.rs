@@ -48,26 +48,25 @@ impl Verb for UpgradeShow {
     }
 }
 
-/// How far an upgrade is.
+/// The state of an upgrade.
 #[derive(Debug, Serialize)]
 struct Upgrade {
     cluster: String,
-    /// What every member has to speak.
+    /// The cluster's protocol, which every member must support.
     protocol: u16,
-    /// The newest that any member speaks.
+    /// The newest protocol that any member supports.
     newest: u16,
     is_finished: bool,
     waits_for: Vec<String>,
     next: &'static str,
 }
 
-/// What a member runs.
 #[derive(Debug, Serialize)]
 struct ReleaseRow {
     name: String,
-    /// Null: it does not answer.
+    /// Null if the member did not respond.
     release: Option<String>,
-    /// The newest protocol that it speaks.
+    /// The newest protocol that the member supports.
     protocol: Option<u16>,
     error: Option<String>,
 }

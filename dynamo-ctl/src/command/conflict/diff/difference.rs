@@ -4,17 +4,16 @@ use serde_json::Value as Json;
 
 use crate::prelude::*;
 
-/// How long a short answer is looked for; after that any answer will do.
+/// Time limit for finding a minimal diff. After that, an approximate one is used.
 pub(super) const LOOKED_FOR_MAX: Duration = Duration::from_secs(2);
 
-/// What happened from one to the other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Change {
     Added,
     Removed,
     Changed,
-    /// Is the same in both, and stands beside what is not.
+    /// Unchanged context around a difference.
     Same,
 }
 
@@ -29,23 +28,23 @@ impl Change {
     }
 }
 
-/// One difference. Where it is depends on how values are compared.
+/// One difference. The format of the values determines which location fields are set.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub(super) struct Difference {
     pub(super) change: Change,
-    /// In JSON: the path.
+    /// For JSON: the path.
     pub(super) path: Option<String>,
-    /// In text: the number of the line in the first value, counted from 1.
+    /// For text: the one-based line number in the first value.
     pub(super) from_line: Option<usize>,
-    /// In text: the number of the line in the second value.
+    /// For text: the line number in the second value.
     pub(super) to_line: Option<usize>,
-    /// In bytes: how many stand before.
+    /// For binary values: the byte offset.
     pub(super) offset: Option<usize>,
-    /// What is there in the first value.
+    /// The content in the first value.
     pub(super) from: Option<Json>,
-    /// What is there in the second value.
+    /// The content in the second value.
     pub(super) to: Option<Json>,
-    /// The same for people.
+    /// The human-readable rendering.
     #[serde(skip)]
     pub(super) lines: Vec<String>,
 }

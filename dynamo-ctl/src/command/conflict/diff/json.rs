@@ -8,10 +8,10 @@ use similar::{Algorithm, DiffOp, capture_diff_slices_deadline};
 use crate::command::conflict::diff::difference::{Change, Difference, LOOKED_FOR_MAX};
 use crate::text::preview;
 
-/// Longest value that people are shown of one place.
+/// Maximum length of a value's preview.
 const SHOWN_MAX: usize = 72;
 
-/// What is to be done to the first to make it the second; `None`: there is no value at all.
+/// Returns the changes that turn `from` into `to`. `None` stands for a missing value.
 pub(super) fn compare(from: Option<&Value>, to: Option<&Value>) -> Vec<Difference> {
     let mut found = Vec::new();
     walk(&mut found, "", from, to);
@@ -37,7 +37,7 @@ fn objects(found: &mut Vec<Difference>, path: &str, from: &Map<String, Value>, t
     }
 }
 
-/// A removed element is told at its place in the first array, any other at its place in the second.
+/// A removed element is reported at its index in `from`, any other at its index in `to`.
 fn arrays(found: &mut Vec<Difference>, path: &str, from: &[Value], to: &[Value]) {
     let texts = |values: &[Value]| -> Vec<String> { values.iter().map(Value::to_string).collect() };
     let until = Some(Instant::now() + LOOKED_FOR_MAX);
@@ -54,7 +54,7 @@ fn arrays(found: &mut Vec<Difference>, path: &str, from: &[Value], to: &[Value])
                 (old_index..old_index + old_len, new_index..new_index + new_len)
             }
         };
-        // What stands in the place of something else is a change of it; what is left over was added or removed.
+        // Paired elements count as changed, and the remainder as added or removed.
         let paired = old.len().min(new.len());
         for (old, new) in old.clone().zip(new.clone()) {
             walk(found, &below(path, &new.to_string()), from.get(old), to.get(new));
@@ -68,7 +68,7 @@ fn arrays(found: &mut Vec<Difference>, path: &str, from: &[Value], to: &[Value])
     }
 }
 
-/// RFC 6901.
+/// Appends an escaped segment to a JSON pointer (RFC 6901).
 fn below(path: &str, name: &str) -> String {
     format!("{path}/{}", name.replace('~', "~0").replace('/', "~1"))
 }

@@ -41,7 +41,6 @@ pub(super) struct ConflictDiff {
     read: ReadArgs,
 }
 
-/// What belongs to all of them.
 #[derive(Debug, Serialize)]
 struct DiffHead {
     bucket: Name,
@@ -117,7 +116,7 @@ fn bytes_of(sibling: &Sibling) -> Option<&[u8]> {
     sibling.value.as_ref().map(Value::as_bytes)
 }
 
-/// The differences, and as what the values were compared. A deletion has nothing, as nothing has.
+/// Returns the format used for the comparison, and the differences. A tombstone is treated as empty.
 fn compare(
     form: ValueFormat,
     one: Option<&[u8]>,

@@ -7,10 +7,10 @@ use similar::{ChangeTag, TextDiff};
 use crate::command::conflict::diff::difference::{Change, Difference, LOOKED_FOR_MAX};
 use crate::text::is_fit_for_a_terminal;
 
-/// Lines before and behind a difference.
+/// Lines of context before and after a difference.
 const AROUND: usize = 3;
 
-/// The lines that differ, and those around them. What is not UTF-8 is replaced.
+/// Returns the differing lines with their context. Invalid UTF-8 is replaced.
 pub(super) fn compare(from: &[u8], to: &[u8]) -> Vec<Difference> {
     let (from, to) = (String::from_utf8_lossy(from), String::from_utf8_lossy(to));
     let (from, to): (Vec<&str>, Vec<&str>) = (from.lines().collect(), to.lines().collect());

@@ -13,21 +13,21 @@ use super::strategy::{Choice, time_left};
 use crate::form::sibling::SiblingForm;
 use crate::prelude::*;
 
-/// Shortest marker; longer where a value has lines that look like one.
+/// Minimum marker length. Markers grow if a value has lines that look like one.
 const MARKER_MIN: usize = 7;
 
-/// The file that is edited. It goes with this, unless it is kept.
+/// The temporary file being edited. It is deleted on drop unless it is kept.
 #[derive(Debug)]
 pub(super) struct Draft(NamedTempFile);
 
 impl Draft {
-    /// Leaves the file where it is, and says where that is.
+    /// Keeps the file, and returns its path.
     pub(super) fn keep(self) -> Option<PathBuf> {
         self.0.keep().ok().map(|(_, path)| path)
     }
 }
 
-/// Has somebody make one value of the siblings. Fails where it was left as it is, or unfinished.
+/// Lets the user merge the siblings in an editor. Fails if the file is left unchanged or unfinished.
 pub(super) async fn edit(target: &Target, got: &Got, map: &ClusterMap) -> Result<Choice, Problem> {
     let before = Merge::of(target, got, map)?;
     let draft = written(&before.text)?;
@@ -64,7 +64,7 @@ fn editor(variable: impl Fn(&str) -> Option<String>) -> String {
     named("VISUAL").or_else(|| named("EDITOR")).unwrap_or_else(|| "vi".to_owned())
 }
 
-/// The shell runs it, so that it may be a command with arguments.
+/// Runs the editor through the shell, so that the command may include arguments.
 async fn run_editor(editor: &str, path: &Path) -> Result<(), Problem> {
     let failed = |how: String| {
         Problem::new(
@@ -82,24 +82,24 @@ async fn run_editor(editor: &str, path: &Path) -> Result<(), Problem> {
     if status.success() { Ok(()) } else { Err(failed(format!("failed ({status})"))) }
 }
 
-/// What is edited.
+/// The initial contents of the draft.
 struct Merge {
     text: String,
     marker: usize,
-    /// Whether a value ends its last line; where none does, the line end that editors add is none of the value.
+    /// Whether any value ends with a newline. If none does, the newline that editors append is stripped.
     ends_line: bool,
 }
 
-/// Why what was edited is not to be written.
+/// Why an edited file was rejected.
 #[derive(Debug, PartialEq, Eq)]
 struct Unfinished {
     why: &'static str,
-    /// Whether somebody has put work into it.
+    /// Whether the file has edits worth keeping.
     is_work: bool,
 }
 
 impl Merge {
-    /// All siblings, between markers.
+    /// Joins all siblings with conflict markers.
     fn of(target: &Target, got: &Got, map: &ClusterMap) -> Result<Self, Problem> {
         let values: Vec<Option<&str>> = (1..)
             .zip(&got.siblings)
@@ -134,7 +134,7 @@ impl Merge {
         Ok(Self { text, marker, ends_line })
     }
 
-    /// The value that somebody has made of it.
+    /// Validates the edited file, and returns the merged value.
     fn finished(&self, mut after: Vec<u8>) -> Result<Value, Unfinished> {
         if after == self.text.as_bytes() {
             return Err(Unfinished { why: "the file was not modified", is_work: false });
@@ -165,7 +165,7 @@ fn text_of(number: usize, sibling: &Sibling) -> Result<Option<&str>, Problem> {
     })
 }
 
-/// How many characters of a marker a line begins with.
+/// The length of the run of marker characters at the start of a line.
 fn marker_of(line: &str) -> usize {
     let first = line.chars().next();
     let sign = first.filter(|first| ['<', '=', '>', '#'].contains(first));

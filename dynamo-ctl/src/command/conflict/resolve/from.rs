@@ -13,7 +13,7 @@ use crate::command::place::{Place, unterminated};
 use crate::prelude::*;
 use crate::stdio;
 
-/// Longest list that is taken at once.
+/// Size limit of a key list.
 const LIST_BYTES_MAX: usize = 64 << 20;
 
 /// The format of a key list.
@@ -32,7 +32,7 @@ pub(super) struct Target {
     pub(super) key: Key,
 }
 
-/// What of a JSON line counts. Lines that are of another kind have no key.
+/// The relevant fields of a JSON line. Other kinds of lines, such as headers, have no key.
 #[derive(Deserialize)]
 struct KeyLine {
     schema: u32,
@@ -40,8 +40,8 @@ struct KeyLine {
     key: Option<JsonBytes>,
 }
 
-/// The keys in a file, or in standard input for `-`, each once: `conflict watch` tells of a key whenever something happens to
-/// it. Nothing is taken of a list that has a wrong line.
+/// Reads keys from a file, or from standard input for `-`. Duplicates are removed, since `conflict watch`
+/// reports a key on every change. One invalid line rejects the whole list.
 pub(super) async fn read(
     output: &mut Output,
     path: &Path,
@@ -52,7 +52,7 @@ pub(super) async fn read(
     let list = stdio::bytes(path, LIST_BYTES_MAX).await?;
     let list = match (!null).then(|| shared::text::decode(&list)) {
         Some(Ok(text)) => text.into_bytes(),
-        // Keys need not be text, and no editor has changed a list of such keys.
+        // Keys may be binary. Such a list cannot have come from an editor, so it needs no decoding.
         None | Some(Err(NotText::Other { .. } | NotText::Binary { .. })) => list,
         Some(Err(error)) => {
             return Err(Problem::usage(format!("{} is not a valid key list", path.display()))
@@ -69,7 +69,7 @@ pub(super) async fn read(
     parse(&list, place, format, separator)
 }
 
-/// Whether the name of this key is a line of the other format.
+/// Whether the key itself parses as a line of the `jsonl` format.
 pub(super) fn looks_like_json(target: &Target) -> bool {
     serde_json::from_slice::<KeyLine>(target.key.as_bytes()).is_ok_and(|line| line.key.is_some())
 }
@@ -142,7 +142,7 @@ mod tests {
         assert_eq!((wrong.exit.code(), wrong.error.as_str()), (2, "invalid key on line 2"));
     }
 
-    /// Resolved twice at the same time, it would have siblings again.
+    /// Two concurrent resolutions of one key would create new siblings.
     #[test]
     fn a_key_that_is_there_several_times_is_resolved_once() {
         let of = |key: &str| ("default".to_owned(), key.to_owned());
@@ -156,7 +156,7 @@ mod tests {
         assert_eq!(read, [("carts".into(), "a".into()), of("a")], "of each bucket");
     }
 
-    /// Whoever may write the one key would otherwise have the other one resolved, or deleted.
+    /// Otherwise a client that can write one key could get another key resolved or deleted.
     #[test]
     fn a_key_whose_name_speaks_of_another_is_itself() {
         let name = r#"{"schema":1,"bucket":"sessions","key":{"utf8":"eve"}}"#;

@@ -158,7 +158,7 @@ impl ConflictResolve {
         } else if self.edit {
             Strategy::Edit
         } else {
-            // Invariant: the command line has exactly one way.
+            // Invariant: clap requires exactly one strategy flag.
             Strategy::Delete
         }
     }
@@ -210,7 +210,7 @@ fn begin(client: Client, target: Target, how: Arc<ResolveOptions>) -> UnderWay {
     })
 }
 
-/// In the order in which they were begun.
+/// Awaits one task. Tasks are awaited in the order in which they started.
 async fn finished(next: UnderWay) -> Result<Resolution, Problem> {
     let joined = next.await;
     let (target, ended) = joined.map_err(|error| {

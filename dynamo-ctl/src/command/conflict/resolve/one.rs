@@ -12,32 +12,32 @@ use crate::command::conflict::resolve::strategy::Strategy;
 use crate::problem::Problem;
 use crate::text::preview;
 
-/// What became of a key.
+/// The outcome of resolving one key.
 #[derive(Debug)]
 pub(super) enum Ended {
     /// There is nothing to resolve.
     NoConflict {
-        /// 0: there is no such key.
+        /// 0 if the key does not exist.
         siblings: usize,
     },
-    /// So it would be.
+    /// The result of a dry run.
     Would(Made),
-    /// So it is.
+    /// The merged value was written.
     Resolved(Made, Written),
 }
 
-/// What was made of the siblings.
+/// The result of applying a strategy to a key's siblings.
 #[derive(Debug)]
 pub(super) struct Made {
-    /// How many there were.
+    /// The number of siblings that were read.
     pub(super) siblings: usize,
-    /// `None`: a deletion.
+    /// `None` for a tombstone.
     pub(super) value: Option<Value>,
-    /// What people should know of it.
+    /// Warnings for the user.
     pub(super) notes: Vec<String>,
 }
 
-/// Makes one value of a key's siblings, or says what it would be.
+/// Merges a key's siblings into one value, and writes it unless this is a dry run.
 pub(super) async fn resolve(
     client: &Client,
     target: &Target,
@@ -80,18 +80,18 @@ async fn write(
     Ok(client.delete(bucket, key, &options).await?)
 }
 
-/// The problem, and of which key it is, where it does not say so.
+/// Prefixes the error message with the key.
 fn of_key(target: &Target, problem: Problem) -> Problem {
     let error = format!("cannot resolve `{}`: {}", preview(target.key.as_bytes(), 80), problem.error);
     Problem { error, ..problem }
 }
 
-/// How every key is resolved.
+/// Options that apply to every key.
 #[derive(Debug)]
 pub(super) struct ResolveOptions {
     pub(super) way: Strategy,
     pub(super) get: GetOptions,
-    /// Its context is the one that is read.
+    /// The context is filled in from each key's read.
     pub(super) put: PutOptions,
     pub(super) dry_run: bool,
 }

@@ -11,22 +11,21 @@ use crate::prelude::*;
 use crate::problem::StateAfter;
 use crate::text::{KeyEncoding, preview};
 
-/// Lines of a value that people are shown of what would be written.
+/// Maximum lines of the value that a dry run shows.
 const LINES_MAX: usize = 40;
 
-/// What became of a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Outcome {
-    /// One value stands in place of the siblings.
+    /// One value replaced the siblings.
     Resolved,
-    /// It would.
+    /// Dry run.
     WouldResolve,
     /// There were no siblings.
     NothingToDo,
-    /// One value stands in place of what was read; somebody wrote another meanwhile.
+    /// The merged value was written, but a concurrent write remains as its sibling.
     SiblingSurvived,
-    /// Nothing was written, or nobody knows: the error says which.
+    /// Nothing was written, or the outcome is unknown; the error says which.
     Failed,
 }
 
@@ -42,17 +41,17 @@ impl Outcome {
     }
 }
 
-/// What came of one key.
+/// The result for one key.
 #[derive(Debug, Serialize)]
 pub(crate) struct Resolution {
     bucket: Name,
     key: JsonBytes,
     outcome: Outcome,
-    /// How many there were; null: not known.
+    /// The number of siblings before; null if unknown.
     siblings: Option<usize>,
-    /// How many there are; null: not known.
+    /// The number of siblings after; null if unknown.
     siblings_left: Option<u32>,
-    /// What was written, or would be; null: nothing, or a deletion.
+    /// The value that was or would be written; null for no write or a tombstone.
     value: Option<JsonBytes>,
     deleted: bool,
     notes: Vec<String>,
@@ -65,7 +64,6 @@ pub(crate) struct Resolution {
 }
 
 impl Resolution {
-    /// What became of a key.
     pub(super) fn new(target: &Target, ended: Result<Ended, Problem>) -> Self {
         let mut resolution = Self {
             bucket: target.bucket.clone(),
@@ -108,7 +106,7 @@ impl Resolution {
         resolution
     }
 
-    /// A list has a name that no key has. Whoever wrote it meant another, or something that is no key.
+    /// Marks a listed key that does not exist as failed, since that suggests a mistake in the list.
     pub(super) fn of_no_key(mut self, target: &Target) -> Self {
         let (key, name) = (target.key.as_bytes(), preview(target.key.as_bytes(), 80));
         let error = format!("key `{name}` not found in bucket {}", target.bucket);
@@ -145,7 +143,7 @@ impl Resolution {
     }
 }
 
-/// Somebody wrote between reading and writing.
+/// The error for a concurrent write between the read and the resolving write.
 fn survived(key: &Key, siblings: u32) -> Problem {
     let name = preview(key.as_bytes(), 80);
     let error = format!("`{name}` still has {siblings} siblings because of a concurrent write");
@@ -173,7 +171,7 @@ impl Item for Resolution {
     }
 }
 
-/// Tells what became of one key.
+/// Prints the result for a single key.
 pub(super) fn tell_one(
     output: &mut Output,
     target: &Target,
@@ -224,24 +222,24 @@ fn would(name: &str, way: &Strategy, made: &Made) -> Vec<String> {
     lines
 }
 
-/// What became of many keys.
+/// Accumulates the results of a bulk resolve.
 pub(super) struct Report {
     encoding: KeyEncoding,
-    /// Kept where they are only printed together.
+    /// Buffered rows, for formats that are not streamed.
     items: Vec<Resolution>,
     done: u64,
     failed: u64,
-    /// The first that failed, and whether all others ended the same way.
+    /// The first failure, and whether all other failures had the same exit status.
     first: Option<(Problem, bool)>,
 }
 
 impl Report {
-    /// Nothing yet. Keys are written in this encoding.
+    /// An empty report that prints keys in `encoding`.
     pub(super) fn new(encoding: KeyEncoding) -> Self {
         Self { encoding, items: Vec::new(), done: 0, failed: 0, first: None }
     }
 
-    /// The next key.
+    /// Records the result for one key.
     pub(super) fn take(&mut self, output: &mut Output, mut next: Resolution) -> std::io::Result<()> {
         next.written = self.encoding.encode(&next.written);
         match &next.problem {
@@ -265,7 +263,7 @@ impl Report {
         }
     }
 
-    /// All of them.
+    /// Prints the summary, and returns the overall result.
     pub(super) fn end(self, output: &mut Output) -> Result<Exit, Stop> {
         let failed = self.failed;
         let all = self.done + failed;
@@ -275,7 +273,7 @@ impl Report {
             output.document(&Document { kind: "resolutions", head, lines, items: self.items })?;
         }
         let Some((first, is_same)) = self.first else { return Ok(Exit::Ok) };
-        // Where nothing at all was done for one and the same reason, that is what happened.
+        // If every key failed with the same exit status, use that instead of partial success.
         let exit = if self.done == 0 && is_same { first.exit } else { Exit::Partly };
         let error = format!("{failed} of {} not resolved", count(all, "key"));
         let outcome = if self.done > 0 { StateAfter::Changed } else { first.outcome };
@@ -284,7 +282,6 @@ impl Report {
     }
 }
 
-/// How many.
 #[derive(Debug, Serialize)]
 struct Summary {
     keys: u64,

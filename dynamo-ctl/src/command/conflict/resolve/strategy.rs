@@ -1,4 +1,4 @@
-//! The strategies that make one value of siblings.
+//! Strategies for merging siblings into one value.
 
 use clap::ValueEnum;
 use shared::key::Value;
@@ -18,38 +18,37 @@ pub(in crate::command::conflict) enum Prefer {
     Newest,
 }
 
-/// How one value is made of several.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Strategy {
-    /// The sibling that is called so.
+    /// Keep the sibling with this label.
     Keep(String),
-    /// The sibling that was written last.
+    /// Keep the sibling with the latest timestamp.
     Newest,
-    /// All of them, being JSON.
+    /// Merge the siblings as JSON.
     Union(Option<Prefer>),
-    /// None of them.
+    /// Replace the siblings with a tombstone.
     Delete,
-    /// What a command makes of them.
+    /// Use the output of this shell command.
     With(String),
-    /// What somebody makes of them.
+    /// Let the user merge the siblings in an editor.
     Edit,
 }
 
-/// What is to be written.
+/// The write that a strategy has chosen.
 #[derive(Debug, Default)]
 pub(super) struct Choice {
-    /// `None`: a deletion.
+    /// `None` for a tombstone.
     pub(super) value: Option<Value>,
-    /// For how long it is to be there; zero: for ever; `None`: as the bucket says.
+    /// Zero means no expiry, and `None` the bucket's default.
     pub(super) time_to_live: Option<Duration>,
-    /// What people should know of it.
+    /// Warnings for the user.
     pub(super) notes: Vec<String>,
-    /// What was edited, kept until it is written.
+    /// The edited file, held until the write succeeds.
     pub(super) draft: Option<Draft>,
 }
 
 impl Strategy {
-    /// What is done to keys, in words.
+    /// The verb phrase for prompts and dry runs.
     pub(super) fn in_words(&self) -> &'static str {
         match self {
             Self::Keep(_) => "keep one sibling of",
@@ -61,12 +60,12 @@ impl Strategy {
         }
     }
 
-    /// How many keys may be under way at the same time: people and their commands do one thing after the other.
+    /// How many keys to resolve concurrently. Editors and merge commands run one at a time.
     pub(super) fn at_once(&self) -> usize {
         if matches!(self, Self::With(_) | Self::Edit) { 1 } else { AT_ONCE }
     }
 
-    /// What is to be written in place of these siblings.
+    /// Computes the value that replaces the siblings.
     pub(super) async fn choose(
         &self,
         target: &Target,
@@ -88,7 +87,7 @@ impl Strategy {
     }
 }
 
-/// The sibling that is called so. Who has seen others than there are now, knows of none.
+/// Finds a sibling by label. No label matches if the siblings have changed since it was shown.
 fn called<'a>(got: &'a Got, name: &str) -> Result<&'a Sibling, Problem> {
     let known = names(&got.siblings).into_iter().zip(&got.siblings).find(|(known, _)| known == name);
     known.map(|(_, sibling)| sibling).ok_or_else(|| {
@@ -98,21 +97,21 @@ fn called<'a>(got: &'a Got, name: &str) -> Result<&'a Sibling, Problem> {
     })
 }
 
-/// The sibling as it is: it hides when it was to hide.
+/// Keeps a sibling's value and expiry time.
 fn kept(sibling: &Sibling) -> Choice {
     let time_to_live = time_left(std::slice::from_ref(sibling), now_ms());
     Choice { value: sibling.value.clone(), time_to_live, ..Choice::default() }
 }
 
-/// For how long a value that is made of these is to be there: until the last of them would have hidden. `None`: these are
-/// deletions, which say nothing of that.
+/// The TTL of a value merged from these siblings, which lasts until their latest expiry. `None` if all are
+/// tombstones.
 pub(super) fn time_left(siblings: &[Sibling], now_ms: u64) -> Option<Duration> {
     let values = siblings.iter().filter(|sibling| sibling.value.is_some());
     let last = values.map(|sibling| sibling.expires_ms).reduce(later)?;
     Some(time_to_live(last, now_ms))
 }
 
-/// The order in which siblings were written, by the clocks of the nodes; where these say the same, by their dots.
+/// Sort key for siblings: wall-clock time, with the dot as a tie-breaker.
 pub(super) fn age(sibling: &Sibling) -> (u64, u64, u64) {
     (sibling.wall_ms, sibling.dot.actor, sibling.dot.counter)
 }
@@ -121,7 +120,7 @@ fn newest(siblings: &[Sibling]) -> Option<&Sibling> {
     siblings.iter().max_by_key(|sibling| age(sibling))
 }
 
-/// How many keys are resolved at the same time.
+/// How many keys the built-in strategies resolve concurrently.
 pub(super) const AT_ONCE: usize = 8;
 
 #[cfg(test)]

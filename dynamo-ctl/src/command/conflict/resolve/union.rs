@@ -14,11 +14,11 @@ use crate::problem::Problem;
 use crate::text::preview;
 use crate::units::now_ms;
 
-/// What else there is.
+/// The hint for siblings that have no union.
 const OTHERWISE: &str =
     "inspect the siblings with `dynamo-ctl conflict show`, then use --keep, --newest, --with or --edit";
 
-/// The union, older siblings first. A deletion adds nothing; where there are only deletions, the union is one.
+/// Merges the siblings, oldest first. Tombstones are ignored; if all are tombstones, so is the result.
 pub(super) fn union(siblings: &[Sibling], prefer: Option<Prefer>) -> Result<Choice, Problem> {
     let mut numbered: Vec<(usize, &Sibling)> = (1..).zip(siblings).collect();
     numbered.sort_by_key(|(_, sibling)| age(sibling));
@@ -55,7 +55,7 @@ fn parsed(number: usize, value: &Value, prefer: Option<Prefer>) -> Result<Json, 
     let json: Json = serde_json::from_slice(value.as_bytes()).map_err(|error| {
         refused("is not valid JSON".to_owned()).because(error.to_string()).try_this(OTHERWISE)
     })?;
-    // Between scalars one has to be preferred.
+    // Scalars can be merged only with --prefer.
     if kind(&json) == SCALAR && prefer.is_none() {
         return Err(refused("is JSON, but neither an array nor an object".to_owned()).try_this(OTHERWISE));
     }
@@ -80,7 +80,7 @@ fn two_kinds(first: usize, so_far: &Json, number: usize, next: &Json) -> Problem
     Problem::new(Exit::Refused, "no-union", error).try_this(OTHERWISE)
 }
 
-/// How two values become one. The second is the newer one.
+/// Recursively merges an older and a newer JSON value.
 struct Merge {
     prefer: Option<Prefer>,
 }
@@ -113,7 +113,8 @@ impl Merge {
     }
 }
 
-/// Every element of both, as often as where it is most often, in the order of the older, then of the newer.
+/// Multiset union: each element occurs as often as in the array that has it most. Elements of `older` come
+/// first.
 fn arrays(older: Vec<Json>, newer: Vec<Json>) -> Vec<Json> {
     let mut unmatched: Vec<Option<Json>> = older.iter().cloned().map(Some).collect();
     let mut all = older;

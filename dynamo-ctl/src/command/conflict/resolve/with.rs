@@ -13,18 +13,18 @@ use crate::command::conflict::loss::loss;
 use crate::form::sibling::SiblingForm;
 use crate::prelude::*;
 
-/// One sibling, as the command gets it.
+/// One sibling in the merge command's input.
 #[derive(Debug, Serialize)]
 struct SiblingInput<'a> {
     bucket: &'a Name,
     key: JsonBytes,
     #[serde(flatten)]
     sibling: SiblingForm,
-    /// The value itself, where it is JSON that survives being read; null where not, and for a deletion.
+    /// The parsed value; null for a tombstone, or unless it is JSON that parses without loss.
     json: Option<Json>,
 }
 
-/// What the command makes of the siblings. Fails where it does, or where it says nothing.
+/// Runs the merge command and returns its output. Fails if the command fails or prints nothing.
 pub(super) async fn run(
     command: &str,
     target: &Target,
@@ -42,7 +42,7 @@ pub(super) async fn run(
     let (input, output) = (child.stdin.take(), child.stdout.take());
     let say = async move {
         if let Some(mut input) = input {
-            // A command that does not read all of its input is not wrong for that.
+            // The command may legitimately exit without reading all of its input.
             let _ = input.write_all(given.as_bytes()).await;
         }
     };
@@ -50,7 +50,7 @@ pub(super) async fn run(
     let status =
         child.wait().await.map_err(|error| failed("returned no exit status").because(error.to_string()))?;
     let made = made.map_err(|error| failed("output could not be read").because(error.to_string()))?;
-    // Nobody listens to the rest of what is too long, and a command may fail for that.
+    // Check the size first: oversized output is not drained, which may itself make the command fail.
     if made.len() > VALUE_BYTES_MAX {
         return Err(failed(&format!("output exceeds the value size limit of {VALUE_BYTES_MAX} bytes")));
     }
@@ -76,7 +76,7 @@ fn failed(how: &str) -> Problem {
     Problem::new(Exit::Refused, "command-failed", format!("the command {how}; nothing was written"))
 }
 
-/// The siblings, a JSON object a line.
+/// Encodes the siblings as JSON lines.
 fn given(target: &Target, got: &Got, map: &ClusterMap) -> Result<String, Problem> {
     let json = |sibling: &Sibling| {
         let bytes = sibling.value.as_ref().map(Value::as_bytes)?;

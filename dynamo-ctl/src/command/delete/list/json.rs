@@ -36,7 +36,8 @@ struct Collector<'a> {
     has_plain_strings: bool,
 }
 
-/// Whether a value was a key or a list of keys. This is no parse error, since `items` beside a `key` are ignored.
+/// An error if a value was neither a key nor a list of keys. This does not abort parsing, since `items`
+/// beside a `key` are ignored.
 type Collected = Result<(), String>;
 
 impl Collector<'_> {

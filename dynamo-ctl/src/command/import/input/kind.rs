@@ -11,7 +11,7 @@ use super::values::Values;
 use super::{BUFFER_BYTES, LINE_BYTES_MAX, Records};
 use crate::dump::line::is_blank_or_comment;
 
-/// So much of a table is looked at before its first row is read.
+/// How much of the input is sampled to detect its format and layout.
 const START_BYTES: u64 = 64 * 1024;
 
 /// The input format.
@@ -37,22 +37,23 @@ pub(in super::super) struct FormatArgs {
     columns: Columns,
 }
 
-/// A file that is known.
+/// An input whose format has been detected.
 pub(super) struct Seen {
     pub(super) records: Records<Box<dyn BufRead + Send>>,
-    /// What records are counted as.
+    /// The unit of record numbers in messages: "line" or "record".
     pub(super) noun: &'static str,
-    /// What it was taken for, if it is not what `export` writes.
+    /// A description of the format, unless it is the one that `export` writes.
     pub(super) taken_for: Option<String>,
 }
 
-/// Reads the beginning of a file. Of kind [`io::ErrorKind::InvalidData`] is the error of one that is not understood.
+/// Detects the format from the start of the input. Fails with [`io::ErrorKind::InvalidData`] if it is not
+/// recognised.
 pub(super) fn find_out(source: impl Read + Send + 'static, wanted: &FormatArgs) -> io::Result<Seen> {
     let (unpacked, packing) = unpack(source)?;
     let mut text = TextReader::new(unpacked)?;
     let start = beginning(&mut text)?;
     let whole = Cursor::new(start.clone()).chain(text);
-    // Old programs end lines with CR alone, and spreadsheets can still save so.
+    // Some spreadsheets and legacy programs end lines with a bare CR.
     let is_cut_off = start.len() as u64 >= START_BYTES && start.last() == Some(&b'\r');
     let is_old = start.contains(&b'\r') && !start.contains(&b'\n') && !is_cut_off;
     let (start, whole): (Vec<u8>, Box<dyn BufRead + Send>) = if is_old {
@@ -103,7 +104,7 @@ fn looks_like(start: &[u8]) -> Format {
     let start = skip_comments(start);
     let first_line = start.split(|byte| *byte == b'\n').next().unwrap_or_default();
     match first_line.trim_ascii_end() {
-        // Laid out for people.
+        // Pretty-printed JSON, or an array.
         [b'{'] | [b'[', ..] => Format::Json,
         [] | [b'{', ..] => Format::Jsonl,
         _ => Format::Csv,
@@ -111,7 +112,7 @@ fn looks_like(start: &[u8]) -> Format {
 }
 
 fn layout(start: &[u8], wanted: &FormatArgs, separators: &[u8]) -> Result<Layout, String> {
-    // The last line may be cut off here.
+    // The sample may end in the middle of a line.
     let is_whole = (start.len() as u64) < START_BYTES;
     let end = start.iter().rposition(|byte| *byte == b'\n').filter(|_| !is_whole);
     let lines = start.get(..end.unwrap_or(start.len())).unwrap_or_default();
@@ -119,7 +120,8 @@ fn layout(start: &[u8], wanted: &FormatArgs, separators: &[u8]) -> Result<Layout
     Layout::of(lines, &wanted.columns, separators)
 }
 
-/// The first line of JSON, or so much that a table can be told by it. Somebody may type the lines, or make them one by one.
+/// Reads the first line of JSON, or enough of a table to detect its layout. Stops early for JSON, whose lines
+/// may be typed or produced slowly.
 fn beginning(text: &mut impl Read) -> io::Result<Vec<u8>> {
     let mut start = Vec::new();
     let mut chunk = vec![0; 4096];
@@ -138,7 +140,7 @@ fn plain(byte: u8) -> u8 {
     if byte == b'\r' { b'\n' } else { byte }
 }
 
-/// Lines that ended with CR end with a newline.
+/// A reader that converts CR line endings to LF.
 struct PlainLineEnds<R>(R);
 
 impl<R: Read> Read for PlainLineEnds<R> {
@@ -155,7 +157,7 @@ mod tests {
     use super::*;
     use crate::dump::line::{self, Line, Record};
 
-    /// Lines, keys and values, or why there are none.
+    /// `(line, key, value)` for each record, or the first error.
     type Read = Result<Vec<(u64, String, String)>, String>;
 
     fn read_with(saved: &[u8], format: &FormatArgs) -> Read {
@@ -237,7 +239,7 @@ mod tests {
         assert_eq!(read_with(table.as_bytes(), &format), Ok(two([2, 3])));
     }
 
-    /// As spreadsheets save the same table in different countries, on different systems, and with a title above it.
+    /// Covers spreadsheet exports from different locales and platforms, and title rows.
     #[test]
     fn a_table_is_read_however_it_was_saved() {
         let table = "key,value\na,\"milk, eggs\"\nb,größe\n";
@@ -262,7 +264,7 @@ mod tests {
     fn columns_are_chosen_by_name_or_by_number() {
         let table = "id,name,value\na,x,\"milk, eggs\"\nb,y,größe\n";
         assert_eq!(read_with(table.as_bytes(), &columns(Some("id"), None, false)), Ok(two([2, 3])));
-        // The first line would be lost if it named nothing.
+        // Column numbers need --no-header, or a first data row could be dropped as a header.
         assert!(read_with(table.as_bytes(), &columns(Some("1"), None, false)).is_err());
         let bare = "a\tmilk, eggs\nb\tgröße\n";
         assert_eq!(read_with(bare.as_bytes(), &columns(None, None, true)), Ok(two([1, 2])));

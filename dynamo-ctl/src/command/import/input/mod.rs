@@ -23,54 +23,53 @@ use crate::dump::line::Record;
 use crate::exit::Exit;
 use crate::problem::Problem;
 
-/// No record is longer: siblings of the largest values that there can be fit in.
+/// Size limit of a record. It leaves room for several siblings of the maximum value size.
 pub(super) const LINE_BYTES_MAX: usize = 256 * 1024 * 1024;
 
-/// What goes on for so long without a newline is no text, and may have no end.
+/// Give up after this many bytes without a newline: the input is not text, and may be endless.
 const PASSED_BYTES_MAX: u64 = 4 * 1024 * 1024 * 1024;
 
 const BUFFER_BYTES: usize = 256 * 1024;
 
-/// Records that wait to be taken.
+/// Maximum records queued by the reader thread.
 const WAITING_MAX: usize = 64;
 
-/// A record, as far as it is read.
+/// A raw record and its position in the input.
 #[derive(Debug)]
 pub(super) struct Numbered {
-    /// The line that it stands on; of JSON that does not stand on lines the how manieth it is.
+    /// The line number, or the record's ordinal for multi-line JSON.
     pub(super) number: u64,
     pub(super) bytes: u64,
     pub(super) content: Content,
 }
 
-/// What there is of a record.
 #[derive(Debug)]
 pub(super) enum Content {
     /// JSON, without the newline.
     Json(Vec<u8>),
     /// A row of a table.
     Row(Result<Record, String>),
-    /// A line that is longer than any record.
+    /// A line that exceeds [`LINE_BYTES_MAX`].
     TooLong,
 }
 
-/// Records as they come.
+/// The stream of input records.
 pub(super) struct Input {
     records: mpsc::Receiver<io::Result<Numbered>>,
     /// Taken from the channel together, so that the reading thread is not woken for each. The next one is last.
     taken: Vec<io::Result<Numbered>>,
-    /// What the numbers count.
+    /// The unit of record numbers in messages: "line" or "record".
     pub(super) noun: &'static str,
-    /// What the file was taken for, where that is worth a word.
+    /// A description of the detected format, unless it is plain JSON lines.
     pub(super) taken_for: Option<String>,
     /// Bytes read so far.
     read_bytes: Arc<AtomicU64>,
-    /// Bytes in all, where there is an end in sight.
+    /// The total size, if the input is a regular file.
     bytes: Option<u64>,
 }
 
 impl Input {
-    /// Begins to read a file, or standard input for `-`, and finds out what it holds.
+    /// Opens a file, or standard input for `-`, and detects its format.
     pub(super) async fn open(path: &Path, format: &FormatArgs) -> Result<Self, Problem> {
         let (source, bytes): (Box<dyn Read + Send>, _) = if path == Path::new("-") {
             (Box::new(io::stdin()), None)
@@ -101,7 +100,7 @@ impl Input {
         Ok(Self { records, taken: Vec::new(), noun, taken_for, read_bytes, bytes })
     }
 
-    /// The next record; `None`: that was all.
+    /// The next record, or `None` at the end of the input.
     pub(super) async fn next(&mut self) -> Option<io::Result<Numbered>> {
         if self.taken.is_empty() {
             self.records.recv_many(&mut self.taken, WAITING_MAX).await;
@@ -110,13 +109,13 @@ impl Input {
         self.taken.pop()
     }
 
-    /// How many bytes were read of how many; `None`: nobody knows where the end is.
+    /// The bytes read and the total size; `None` if the size is unknown.
     pub(super) fn reached(&self) -> Option<(u64, u64)> {
         self.bytes.map(|bytes| (self.read_bytes.load(Relaxed).min(bytes), bytes))
     }
 }
 
-/// Nothing is written of what may be something else.
+/// The error for an unrecognised or ambiguous format.
 fn not_known(path: &Path, error: &io::Error) -> Problem {
     let name = if path == Path::new("-") { "standard input".to_owned() } else { path.display().to_string() };
     Problem::new(Exit::Usage, "no-records", format!("cannot import {name}"))
@@ -126,7 +125,7 @@ fn not_known(path: &Path, error: &io::Error) -> Problem {
         )
 }
 
-/// Counts what is read.
+/// A reader that counts bytes.
 struct Counted<R> {
     source: R,
     bytes: Arc<AtomicU64>,
@@ -140,11 +139,11 @@ impl<R: Read> Read for Counted<R> {
     }
 }
 
-/// Where records come from.
+/// A record parser for each input format.
 enum Records<R> {
-    /// JSON lines, and how many there were.
+    /// JSON lines, with the number of lines read.
     Lines(R, u64),
-    /// JSON over several lines, and how many values there were.
+    /// Multi-line JSON, with the number of values read.
     Values(Values<R>, u64),
     Table(Box<Table<R>>),
 }
@@ -183,7 +182,8 @@ fn pass_on(mut records: Records<impl BufRead>, to: &mpsc::Sender<io::Result<Numb
     }
 }
 
-/// The next line, and how many bytes it was; `None`: that was all. One that is too long is passed over, up to a limit.
+/// Reads a line and its size in bytes, or `None` at the end of the input. An oversized line is skipped, up to
+/// `passed_max` bytes, and has no text.
 fn line(
     source: &mut impl BufRead,
     bytes_max: usize,

@@ -14,13 +14,13 @@ use super::{Content, Numbered};
 use crate::dump::line::{self, Record};
 use crate::text::few;
 
-/// Titles, dates and empty lines that somebody may have put above the names of the columns.
+/// Maximum rows of titles, dates or blanks before the header.
 const ROWS_ABOVE_MAX: usize = 20;
 
-/// What separates columns, and what it is called.
+/// The supported delimiters and their display names.
 const SEPARATORS: [(u8, &str); 4] = [(b'\t', "tab"), (b',', "`,`"), (b';', "`;`"), (b'|', "`|`")];
 
-/// The whole row, as JSON.
+/// The --value-column that selects the whole row as JSON.
 const WHOLE_ROW: &str = "*";
 
 /// Column options for CSV and TSV.
@@ -45,7 +45,7 @@ pub(in super::super) struct Columns {
 }
 
 impl Columns {
-    /// The text as the CSV parser is to see it.
+    /// Applies --trim before the text reaches the CSV parser.
     pub(super) fn prepare<'a>(
         &self,
         text: Box<dyn BufRead + Send + 'a>,
@@ -55,23 +55,23 @@ impl Columns {
     }
 }
 
-/// What was found out of a table.
+/// The detected structure of a table.
 pub(super) struct Layout {
     pub(super) separator: u8,
     is_escaped: bool,
-    /// The names of the columns; none, if no line has them.
+    /// Column names; empty if there is no header.
     names: Vec<String>,
-    /// In which row they are, from 0.
+    /// The zero-based index of the header row.
     header: Option<usize>,
     key: usize,
-    /// `None`: the whole row.
+    /// `None` selects the whole row.
     value: Option<usize>,
     bucket: Option<usize>,
     expires_ms: Option<usize>,
 }
 
 impl Layout {
-    /// What the beginning of a table tells, or what keeps it from being certain.
+    /// Detects the layout from a sample. Fails unless exactly one delimiter fits.
     pub(super) fn of(start: &[u8], wanted: &Columns, separators: &[u8]) -> Result<Self, String> {
         let rows = |separator: u8| -> Vec<Vec<String>> {
             let text = |cell: &[u8]| String::from_utf8_lossy(cell).trim().to_owned();
@@ -91,7 +91,7 @@ impl Layout {
         };
         let mut wrong = None;
         let mut fitting = Vec::new();
-        // The one that finds the most columns tells best what is wrong.
+        // The delimiter that yields the most columns gives the most useful error.
         for table in &tables {
             match read(table) {
                 Ok(layout) => fitting.push(layout),
@@ -116,7 +116,8 @@ impl Layout {
         }
     }
 
-    /// In `key, value` above `a, milk` the blank may be for the eye, or the beginning of the value.
+    /// Rejects ambiguous padding: with `key, value` above `a, milk`, the space may be cosmetic or part of the
+    /// value.
     fn unless_padded(self, start: &[u8]) -> Result<Self, String> {
         let Some(header) = self.header else { return Ok(self) };
         let rows = reader(start, self.separator).into_byte_records().map_while(Result::ok);
@@ -135,7 +136,7 @@ impl Layout {
     }
 
     fn with_names(separator: u8, rows: &[Vec<String>], wanted: &Columns) -> Result<Self, String> {
-        // A title stands alone in its row.
+        // Skip titles, which fill only one cell of their row.
         let Some((header, names)) = rows.iter().enumerate().find(|(_, row)| filled(row) > 1) else {
             return Err("no header with at least two columns".to_owned());
         };
@@ -196,7 +197,7 @@ impl Layout {
         })
     }
 
-    /// What is read from where, for whoever started the import.
+    /// Describes the delimiter and the chosen columns for the user.
     pub(super) fn in_words(&self) -> String {
         let separator = SEPARATORS.iter().find(|(separator, _)| *separator == self.separator);
         let separator = separator.map_or("?", |(_, name)| name);
@@ -220,12 +221,12 @@ impl Layout {
     }
 }
 
-/// How many cells have something in them.
+/// Counts the non-empty cells.
 fn filled(row: &[String]) -> usize {
     row.iter().filter(|cell| !cell.is_empty()).count()
 }
 
-/// The column of that name, in any case, with blanks or dashes for underscores; several are a doubt.
+/// Finds a column by name, ignoring case and treating spaces and dashes as underscores. Fails on duplicates.
 fn position(names: &[String], name: &str) -> Result<Option<usize>, String> {
     let plain = |name: &str| name.trim().to_lowercase().replace([' ', '-'], "_");
     let name = plain(name);
@@ -240,7 +241,7 @@ fn reader<R: Read>(source: R, separator: u8) -> Reader<R> {
     ReaderBuilder::new().delimiter(separator).has_headers(false).flexible(true).from_reader(source)
 }
 
-/// The rows of a table as records.
+/// Reads table rows as records.
 pub(super) struct Table<R> {
     rows: Reader<Watched<R>>,
     layout: Layout,
@@ -252,7 +253,7 @@ impl<R: BufRead> Table<R> {
         Self { rows: reader(Watched::new(source), layout.separator), layout, row: 0 }
     }
 
-    /// The next row that has anything in it.
+    /// The next non-blank data row.
     pub(super) fn next(&mut self) -> io::Result<Option<Numbered>> {
         let mut row = ByteRecord::new();
         while self.rows.read_byte_record(&mut row).map_err(io::Error::from)? {
@@ -262,10 +263,10 @@ impl<R: BufRead> Table<R> {
                 continue;
             }
             let line_ends = row.as_slice().split(|byte| *byte == b'\n').skip(1).count() as u64;
-            // A quote that is never closed makes one cell of everything behind it.
+            // An unclosed quote turns the rest of the input into one cell.
             let source = self.rows.get_ref();
             let is_swallowed = line_ends > 0 && source.is_over && source.has_open_quote;
-            // The reader stands behind the row's last line end, or behind the first byte of it.
+            // The reader is positioned after the row's line ending, or after its first byte.
             let end = self.rows.position().byte().saturating_sub(u64::from(!is_swallowed));
             let line = self.rows.get_mut().line_of(end).saturating_sub(line_ends);
             let record = if is_swallowed {
@@ -308,13 +309,13 @@ impl Layout {
     }
 }
 
-/// Passes bytes on, and remembers what the reader of rows does not tell.
+/// A pass-through reader that tracks line numbers and open quotes, which the CSV reader does not report.
 struct Watched<R> {
     source: R,
     has_open_quote: bool,
     is_over: bool,
     bytes: u64,
-    /// Where lines end that the reader may not have come to yet, and how many ended before.
+    /// Offsets of the newlines that the CSV reader may not have reached yet; `lines` counts the earlier ones.
     line_ends: VecDeque<u64>,
     lines: u64,
 }
@@ -324,7 +325,7 @@ impl<R> Watched<R> {
         Self { source, has_open_quote: false, is_over: false, bytes: 0, line_ends: VecDeque::new(), lines: 0 }
     }
 
-    /// In which line a byte lies, from 1. Earlier ones are not asked for any more.
+    /// The one-based line number of a byte offset. Offsets must not decrease between calls.
     fn line_of(&mut self, place: u64) -> u64 {
         while self.line_ends.pop_front_if(|end| *end < place).is_some() {
             self.lines += 1;

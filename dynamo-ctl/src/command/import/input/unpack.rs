@@ -6,7 +6,7 @@ use flate2::bufread::MultiGzDecoder;
 use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
 use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 
-/// Archives by how they begin, and what to do with them.
+/// Magic numbers of unsupported formats, with advice for each.
 const OTHERS: [(&[u8], &str); 4] = [
     (
         b"PK\x03\x04",
@@ -18,7 +18,7 @@ const OTHERS: [(&[u8], &str); 4] = [
     (b"PAR1", "the input is Parquet: convert it to CSV or JSON first"),
 ];
 
-/// The same bytes unpacked, and how they were packed.
+/// Returns a reader of the decompressed input, and the name of the compression format, if any.
 pub(super) fn unpack(
     packed: impl Read + Send + 'static,
 ) -> io::Result<(Box<dyn Read + Send>, Option<&'static str>)> {
@@ -31,7 +31,7 @@ pub(super) fn unpack(
     let whole = BufReader::new(io::Cursor::new(start.clone()).chain(packed));
     Ok(match start.as_slice() {
         [0x1f, 0x8b, ..] => (Box::new(MultiGzDecoder::new(whole)), Some("gzip")),
-        // A frame of data, or one that is to be skipped.
+        // A zstd data frame or skippable frame.
         [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => {
             (Box::new(Frames { packed: whole, decoder: FrameDecoder::new(), is_within: false }), Some("zstd"))
         }
@@ -39,7 +39,7 @@ pub(super) fn unpack(
     })
 }
 
-/// Zstandard: one frame behind the other, as parallel compressors and `cat` leave them.
+/// Decodes concatenated zstd frames, as parallel compressors and `cat` produce them.
 struct Frames<R> {
     packed: R,
     decoder: FrameDecoder,
@@ -47,7 +47,7 @@ struct Frames<R> {
 }
 
 impl<R: BufRead> Frames<R> {
-    /// Begins the next frame with data in it, if there is one.
+    /// Starts the next data frame. Returns false at the end of the input.
     fn begin(&mut self) -> io::Result<bool> {
         while !self.packed.fill_buf()?.is_empty() {
             match self.decoder.init(&mut self.packed) {

@@ -4,10 +4,10 @@ use std::io::{self, BufRead, Read};
 
 use crate::dump::line::is_blank_or_comment;
 
-/// Values one after the other.
+/// Splits a stream into JSON values.
 pub(super) struct Values<R> {
     source: R,
-    /// Whether it is within a list, which has to end.
+    /// Whether a top-level array is open.
     is_in_list: bool,
     bytes_max: usize,
 }
@@ -17,7 +17,7 @@ impl<R: BufRead> Values<R> {
         Self { source, is_in_list: false, bytes_max }
     }
 
-    /// The text of the next value; `None`: that was all.
+    /// The text of the next value, or `None` at the end of the input.
     pub(super) fn next(&mut self) -> io::Result<Option<Vec<u8>>> {
         while let Some(byte) = self.peek()? {
             match byte {
@@ -48,7 +48,8 @@ impl<R: BufRead> Values<R> {
         Ok(self.source.fill_buf()?.first().copied())
     }
 
-    /// Up to where the first bracket is closed; what has none ends before a comma, a bracket or a blank.
+    /// Reads up to the matching closing bracket or quote. Other scalars end before a comma, a bracket or
+    /// whitespace.
     fn value(&mut self) -> io::Result<Vec<u8>> {
         let (mut text, mut place) = (Vec::new(), Place::default());
         loop {
@@ -70,7 +71,7 @@ impl<R: BufRead> Values<R> {
     }
 }
 
-/// Where in a value somebody is who reads it byte by byte.
+/// The state of a byte-by-byte scan for the end of a value.
 #[derive(Default)]
 struct Place {
     depth: usize,
@@ -80,7 +81,7 @@ struct Place {
 }
 
 impl Place {
-    /// Takes the next byte; whether the value ended before it.
+    /// Consumes a byte, and returns whether the value ended before it.
     fn ends_before(&mut self, byte: u8) -> bool {
         if self.is_over {
             return true;
@@ -118,7 +119,7 @@ mod tests {
     use super::*;
 
     fn read(text: &str) -> io::Result<Vec<String>> {
-        // A small buffer, so that everything lies across its end somewhere.
+        // A tiny buffer makes tokens span buffer boundaries.
         let mut values = Values::new(BufReader::with_capacity(3, text.as_bytes()), 30);
         std::iter::from_fn(|| values.next().transpose())
             .map(|value| value.map(|text| String::from_utf8(text).unwrap()))

@@ -12,7 +12,7 @@ use crate::command::repair::quarantine::selection::Selection;
 use crate::consent::agreed;
 use crate::prelude::*;
 
-/// Keys that one request names at most.
+/// Maximum keys per request.
 const KEYS_AT_ONCE: usize = 256;
 
 /// Delete quarantined records permanently.
@@ -61,7 +61,8 @@ impl Verb for QuarantineDrop {
     }
 }
 
-/// Has these nodes forget these keys; which of them some node did not forget, and why.
+/// Deletes each key from the quarantine of the given nodes. Returns the keys that failed on any node, with
+/// the errors.
 pub(super) async fn drop_all<'a>(
     app: &mut App,
     members: &Members,

@@ -43,9 +43,8 @@ fn name_of(node: &shared::wire::cluster::NodeView) -> &str {
     node.name.as_str()
 }
 
-/// What belongs to all of it.
 #[derive(Debug, Serialize)]
 struct QuarantineHead {
-    /// Who did not answer.
+    /// Members that did not respond.
     silent: Vec<String>,
 }

@@ -16,45 +16,45 @@ use crate::members::not_done_by;
 use crate::pages::Pages;
 use crate::prelude::*;
 
-/// Records of a page.
+/// Records per request.
 const PAGE: u32 = 256;
 
-/// How long a member may take before the others are read without it.
+/// The default timeout, after which a member is left out.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// What the members have set aside.
+/// The quarantined records of the queried members.
 pub(super) struct Quarantine {
-    /// Each with who has it, node by node.
+    /// Each record with the node that holds it, grouped by node.
     pub(super) records: Vec<(NodeView, Quarantined)>,
-    /// Who could not be asked, and why.
+    /// The nodes that did not respond, with the errors.
     pub(super) silent: Vec<(NodeView, Problem)>,
     asked: usize,
 }
 
-/// A key that was set aside, on one node or on several.
+/// A key that is quarantined on one or more nodes.
 pub(super) struct Held {
     pub(super) bucket: BucketId,
     pub(super) key: Key,
-    /// Who has a record of it that can be read.
+    /// The nodes with a readable record.
     pub(super) nodes: Vec<NodeView>,
-    /// Who has one that cannot.
+    /// The nodes with a corrupt record.
     pub(super) damaged: Vec<NodeView>,
-    /// Every value, once.
+    /// The distinct values.
     pub(super) values: Vec<HeldValue>,
-    /// Every set or map, once, with its expiry.
+    /// The distinct sets and maps, with their expiry times.
     pub(super) collections: Vec<(Collection, Option<u64>)>,
 }
 
-/// A value that was set aside.
+/// One value of a quarantined key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct HeldValue {
     pub(super) value: Value,
-    /// When it hides; `None`: never. Where it was set aside several times, the latest of them.
+    /// The latest expiry among the value's copies; `None` means never.
     pub(super) expires_ms: Option<u64>,
 }
 
 impl Quarantine {
-    /// Of all members, or of one.
+    /// Reads the quarantine of every member, or only of the named one.
     pub(super) async fn read(app: &App, members: &Members, only: Option<&Name>) -> Result<Self, Problem> {
         let nodes: Vec<NodeView> = match only {
             Some(name) => vec![members.member(name)?.clone()],
@@ -83,7 +83,7 @@ impl Quarantine {
         Ok(quarantine)
     }
 
-    /// The records that are named, of which there must be some, and who has not answered.
+    /// Returns the selected keys, and a problem if any node did not respond. Fails if no key matches.
     pub(super) async fn select(
         app: &App,
         members: &Members,
@@ -98,13 +98,13 @@ impl Quarantine {
         }
     }
 
-    /// Only what is wanted.
+    /// Keeps only the matching records.
     pub(super) fn of(mut self, wanted: &Wanted) -> Self {
         self.records.retain(|(_, record)| wanted.fits(record.bucket, &record.key));
         self
     }
 
-    /// That not everybody could be asked, if so. Where nobody could, why.
+    /// A partial failure if some nodes did not respond, or the first error if none did.
     pub(super) fn missing(&self) -> Option<Problem> {
         let (_, first) = self.silent.first()?;
         if self.silent.len() == self.asked {
@@ -113,7 +113,7 @@ impl Quarantine {
         Some(partly(self.silent.len(), self.asked, "did not report quarantined records", first))
     }
 
-    /// The same key by key.
+    /// Groups the records by key.
     pub(super) fn by_key(&self) -> Vec<Held> {
         let mut keys = BTreeMap::<(BucketId, Key), Held>::new();
         for (node, record) in &self.records {

@@ -5,17 +5,17 @@ use crate::command::repair::scope::bucket_name;
 use crate::prelude::*;
 use crate::text::preview;
 
-/// A key, and what came of it.
+/// The result for one key.
 #[derive(Debug, Serialize)]
 pub(crate) struct OutcomeRow {
     bucket: String,
     key: JsonBytes,
-    /// Who had set it aside.
+    /// The nodes that had quarantined the key.
     nodes: Vec<String>,
     pub(super) outcome: Outcome,
-    /// Values that were put back, or would be.
+    /// Values that were restored, or would be.
     pub(super) values_put: usize,
-    /// Values that are not, having hidden meanwhile.
+    /// Values that were skipped because they have expired.
     pub(super) values_expired: usize,
     code: Option<&'static str>,
     error: Option<String>,
@@ -25,17 +25,16 @@ pub(crate) struct OutcomeRow {
     problem: Option<Problem>,
 }
 
-/// What came of a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Outcome {
     WouldRestore,
     WouldDrop,
-    /// Its values are there again, but for those that have expired, and it is set aside no more.
+    /// The unexpired values were written back, and the key has left the quarantine.
     Restored,
-    /// It was forgotten.
+    /// The quarantined records were deleted.
     Dropped,
-    /// It is set aside still.
+    /// The key is still quarantined.
     Failed,
 }
 
@@ -56,7 +55,7 @@ impl OutcomeRow {
         }
     }
 
-    /// The same, but it went wrong.
+    /// Marks the row as failed.
     pub(super) fn fail(&mut self, problem: Problem) {
         let why = problem.cause.as_ref().map_or_else(String::new, |cause| format!(": {cause}"));
         self.outcome = Outcome::Failed;
@@ -66,14 +65,13 @@ impl OutcomeRow {
     }
 }
 
-/// The whole, for programs.
 #[derive(Debug, Serialize)]
 struct OutcomesHead {
     dry_run: bool,
     failed: usize,
 }
 
-/// Prints what came of every key, and says whether that is all that was asked for.
+/// Prints the result for every key. Fails if any key failed or any node did not respond.
 pub(super) fn print(
     output: &mut Output,
     kind: &'static str,

@@ -1,4 +1,4 @@
-//! `repair quarantine restore`: writes quarantined values back, beside any present value.
+//! `repair quarantine restore`: writes quarantined values back, as siblings of any current value.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ use crate::command::repair::quarantine::selection::Selection;
 use crate::command::types::errors::check;
 use crate::prelude::*;
 
-/// Keys that are put back before they are forgotten where they were set aside.
+/// Keys per batch. Each batch is restored, then deleted from the quarantine.
 const KEYS_AT_ONCE: usize = 64;
 
 /// Restore quarantined records.
@@ -69,7 +69,7 @@ impl Verb for QuarantineRestore {
     }
 }
 
-/// Has the records forgotten whose values are there again.
+/// Deletes the successfully restored keys from the quarantine.
 async fn forget(
     app: &mut App,
     members: &Members,
@@ -88,7 +88,7 @@ async fn forget(
     Ok(())
 }
 
-/// What putting back takes.
+/// The state needed to write quarantined keys back.
 struct Restore {
     client: Client,
     map: ClusterMap,
@@ -98,7 +98,7 @@ struct Restore {
 }
 
 impl Restore {
-    /// Puts one key back, and tells what came of it.
+    /// Restores one key, and returns its result.
     async fn line(&self, held: &Held) -> OutcomeRow {
         let outcome = if self.dry_run { Outcome::WouldRestore } else { Outcome::Restored };
         let mut line = OutcomeRow::new(held, outcome, &self.map);
@@ -161,7 +161,7 @@ impl Restore {
         Ok(())
     }
 
-    /// Returns whether it was missing.
+    /// Writes a set or map if the key is absent. Returns false if the key already has the same one.
     async fn put_collection(
         &self,
         bucket: &Name,
@@ -185,7 +185,7 @@ impl Restore {
         if updated.is_applied { Ok(true) } else { Err(occupied()) }
     }
 
-    /// Those of the values that are not there. Where one would win over what is there, nothing is to be put.
+    /// Returns the values that the key lacks. Fails if writing them would overwrite another value.
     fn missing<'a>(
         bucket: &Bucket,
         is_linearizable: bool,

@@ -1,4 +1,4 @@
-//! Which quarantined records a command is about.
+//! Selects the quarantined records that a command applies to.
 
 use shared::id::BucketId;
 
@@ -26,7 +26,7 @@ pub(super) struct Selection {
     key_encoding: KeyEncoding,
 }
 
-/// The same with ids.
+/// A [`Selection`] with the bucket resolved and the key decoded.
 pub(super) struct Wanted {
     pub(super) bucket: Option<BucketId>,
     pub(super) key: Option<Key>,
@@ -50,7 +50,7 @@ impl Wanted {
             && self.key.as_ref().is_none_or(|wanted| wanted == key)
     }
 
-    /// That nobody has set such a record aside.
+    /// The error for a selection that matches no record.
     pub(super) fn not_there(&self) -> Problem {
         let error = match &self.key {
             Some(key) => format!("`{}` is not quarantined", preview(key.as_bytes(), 80)),
