@@ -17,27 +17,26 @@ use crate::interrupt::Interrupt;
 use crate::output::Output;
 use crate::problem::{Problem, Stop};
 
-/// How long the nodes' side of a link is told goodbye for.
+/// How long to wait for connections to close gracefully.
 const GOODBYE: Duration = Duration::from_millis(20);
 
-/// How long a tool waits for anything that crosses the network, unless told otherwise.
+/// The default timeout of network requests.
 pub const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// One call of the program.
+/// The context of one run of the program.
 pub struct App {
     /// Builds the parser of the whole program, from which `man` makes its pages.
     pub parser: fn() -> clap::Command,
-    /// What the command line and the environment say.
+    /// Global options from the command line and the environment.
     pub global: Global,
-    /// Where results and notes go.
     pub output: Output,
-    /// What whoever ends this with Ctrl-C should know.
+    /// A note to print if the command is interrupted.
     pub if_interrupted: Option<String>,
-    /// Ctrl-C, for commands that have something to bring home first.
+    /// Lets a command finish its work in flight after Ctrl-C.
     pub interrupt: Interrupt,
     origins: Vec<(&'static str, Origin)>,
     opened: Vec<Opened>,
-    /// The one that was opened for the profile's addresses: whoever looks again and again need not dial again.
+    /// The observer for the profile's addresses, cached so that repeated polls reuse its connections.
     observer: Option<Observer>,
 }
 
@@ -49,18 +48,18 @@ pub enum Origin {
     Flag,
     /// An environment variable.
     Environment,
-    /// The file of profiles.
+    /// The configuration file.
     File,
-    /// Nobody said anything.
     Default,
 }
 
-/// The members of a cluster that were met before. A test that runs in this process meets nobody: others run beside it.
+/// The cache of a cluster's member addresses. Disabled in unit tests, which run in parallel and would share
+/// it.
 pub fn acquaintances(cluster: ClusterId) -> Acquaintances {
     if cfg!(test) { Acquaintances::default() } else { Acquaintances::of(cluster) }
 }
 
-/// Links that are closed at the end.
+/// A connection to close on exit.
 enum Opened {
     Client(Client),
     Observer(Observer),
@@ -68,7 +67,6 @@ enum Opened {
 }
 
 impl App {
-    /// A call with these settings.
     pub fn new(parser: fn() -> clap::Command, global: Global, matches: &ArgMatches, output: Output) -> Self {
         let origins = ["config", "profile", "timeout", "output", "color"]
             .map(|name| {
@@ -97,7 +95,7 @@ impl App {
         self.origins.iter().find(|(known, _)| *known == name).map_or(Origin::Default, |(_, origin)| *origin)
     }
 
-    /// The options that have another command reach the same cluster, each after a space.
+    /// The options that point a suggested command at the same cluster. Each starts with a space.
     pub fn cluster_options(&self) -> String {
         let config = self.global.config.as_ref().filter(|_| self.origin("config") == Origin::Flag);
         let profile = self.global.profile.as_ref().filter(|_| self.origin("profile") == Origin::Flag);
@@ -106,12 +104,12 @@ impl App {
         config.into_iter().chain(profile.map(|name| format!(" --profile {name}"))).collect()
     }
 
-    /// How long anything that crosses the network may take.
+    /// The timeout of network requests.
     pub fn timeout(&self) -> Duration {
         self.global.timeout.unwrap_or(TIMEOUT)
     }
 
-    /// Every profile there is.
+    /// Loads the configuration file.
     pub fn profiles(&self) -> Result<Profiles, Problem> {
         Ok(Profiles::load(self.global.config.as_deref())?)
     }
@@ -125,7 +123,7 @@ impl App {
         Settings { timeout: self.timeout(), ..Settings::default() }
     }
 
-    /// Whether the profile's cluster may be changed by this call: a protected one only where the profile is spelled out.
+    /// Fails if the profile is protected and was not selected explicitly with `--profile`.
     pub fn may_change(&self) -> Result<(), Problem> {
         let (name, profile) = self.profile()?;
         if !profile.protected || self.origin("profile") == Origin::Flag {
@@ -140,7 +138,7 @@ impl App {
             .try_this(format!("pass --profile {name} to change this cluster")))
     }
 
-    /// Connects to change data. A dry run needs no leave to.
+    /// Connects for writing. A dry run is allowed on a protected profile.
     pub async fn client_to_change(&mut self, dry_run: bool) -> Result<Client, Stop> {
         if !dry_run {
             self.may_change()?;
@@ -148,7 +146,7 @@ impl App {
         self.client().await
     }
 
-    /// Connects to use data.
+    /// Connects for data access.
     pub async fn client(&mut self) -> Result<Client, Stop> {
         let profiles = self.profiles()?;
         let (name, profile) = profiles.choose(self.global.profile.as_ref()).map_err(Problem::from)?;
@@ -166,7 +164,8 @@ impl App {
         Ok(client)
     }
 
-    /// How long to wait in all, where --timeout says so: from here on it does not count for single questions any more.
+    /// Takes an explicit `--timeout` for use as an overall deadline. Single requests then use the default
+    /// timeout.
     pub fn take_timeout(&mut self) -> Option<Duration> {
         if self.origin("timeout") != Origin::Flag {
             return None;
@@ -175,7 +174,7 @@ impl App {
         self.global.timeout.take()
     }
 
-    /// Gets ready to look.
+    /// Connects for monitoring.
     pub async fn observer(&mut self) -> Result<Observer, Stop> {
         if let Some(observer) = &self.observer {
             return Ok(observer.clone());
@@ -190,7 +189,8 @@ impl App {
         Ok(observer)
     }
 
-    /// Nodes do not tell clients how they are: asked all the same, every one of them would seem to be down.
+    /// Fails if the profile has only a client certificate. Nodes would refuse its status requests, and so all
+    /// appear to be down.
     pub fn may_see_nodes(&self) -> Result<(), Stop> {
         let (name, profile) = self.profile()?;
         if profile.credentials(Plane::Look)?.identity().role != Role::Client {
@@ -203,12 +203,12 @@ impl App {
         Err(Problem::new(Exit::NotAuthorised, "not-authorised", error).try_this(hint).into())
     }
 
-    /// Gets ready to look at these addresses instead of the profile's.
+    /// Connects for monitoring to `addresses` instead of the profile's.
     pub async fn observer_at(&mut self, addresses: &[String]) -> Result<Observer, Stop> {
         self.observer_as(Plane::Look, addresses).await
     }
 
-    /// The same with the certificate that the profile uses on `plane`.
+    /// Like [`Self::observer_at`], with the profile's certificate for `plane`.
     pub async fn observer_as(&mut self, plane: Plane, addresses: &[String]) -> Result<Observer, Stop> {
         let (_, profile) = self.profile()?;
         let credentials = profile.credentials(plane)?;
@@ -217,7 +217,7 @@ impl App {
         Ok(observer)
     }
 
-    /// Gets ready to change the cluster, beginning at these addresses.
+    /// Connects for administration, starting from `addresses`.
     pub async fn administrator_at(&mut self, addresses: &[String]) -> Result<Administrator, Stop> {
         self.may_change()?;
         let (_, profile) = self.profile()?;
@@ -227,7 +227,7 @@ impl App {
         Ok(administrator)
     }
 
-    /// Says goodbye to every node.
+    /// Closes all connections.
     pub async fn close(&mut self) {
         for opened in self.opened.drain(..) {
             match opened {

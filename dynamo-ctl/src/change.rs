@@ -13,7 +13,7 @@ use crate::verb::{Effect, Headings};
 /// Every field of every command's machine output.
 const BOOK: &str = include_str!("../shapes.json");
 
-/// What codes of problems say that only the showing failed.
+/// The error codes that mean only printing failed.
 const NOT_SHOWN: &[&str] = &["filter-failed", "output"];
 
 /// A command line that changes something and prints the result.
@@ -68,7 +68,7 @@ pub(crate) fn fields_of(invocation: &Invocation) -> Vec<String> {
     fields_named(invocation.verb.shape().unwrap_or(&invocation.name))
 }
 
-/// The same for an entry of `shapes.json`.
+/// Like [`fields_of`], given the name of an entry in `shapes.json`.
 pub(crate) fn fields_named(written_as: &str) -> Vec<String> {
     let book: Map<String, Value> = serde_json::from_str(BOOK).unwrap_or_default();
     let Some(Value::Object(written)) = book.get(written_as) else { return Vec::new() };

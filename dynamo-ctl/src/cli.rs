@@ -1,4 +1,4 @@
-//! The command line: builds the parser from the command tree, and finds the verb that was typed.
+//! Builds the parser from the command tree, and dispatches to the selected subcommand.
 
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, Command, FromArgMatches};
@@ -56,7 +56,7 @@ fn subcommand(group: &str, entry: &Entry) -> Command {
     with_examples(command, &examples(entry))
 }
 
-/// A group shows the first example of each of its verbs.
+/// A group shows the first example of each of its subcommands.
 fn examples(entry: &Entry) -> Vec<&'static str> {
     match entry.kind {
         EntryKind::Verb { examples, .. } => examples.to_vec(),
@@ -81,7 +81,7 @@ fn with_examples(command: Command, examples: &[&str]) -> Command {
 }
 
 fn with_watching(command: Command) -> Command {
-    // Only the arguments are taken over: the doc comment of `Watching` would replace the verb's help.
+    // Copy only the arguments: the doc comment of `Watching` would replace the subcommand's help.
     let watching = Watching::augment_args(Command::new("watching"));
     command.args(watching.get_arguments())
 }
@@ -89,16 +89,16 @@ fn with_watching(command: Command) -> Command {
 /// A parsed command line.
 pub(crate) struct Invocation {
     pub(crate) global: Global,
-    /// The verb with its groups, such as `plan commit`.
+    /// The full name of the subcommand, such as `plan commit`.
     pub(crate) name: String,
-    /// What the verb does with these arguments.
+    /// The subcommand's effect with these arguments.
     pub(crate) effect: Effect,
     pub(crate) verb: Box<dyn AnyVerb>,
     watching: Watching,
 }
 
 impl Invocation {
-    /// Finds the verb, and gives it its arguments.
+    /// Finds the subcommand and parses its arguments.
     pub(crate) fn new(mut matches: &ArgMatches) -> Result<Self, clap::Error> {
         let global = Global::from_arg_matches(matches)?;
         let (mut names, mut level) = (Vec::new(), COMMANDS);
@@ -124,7 +124,7 @@ impl Invocation {
         Err(clap::Error::new(ErrorKind::MissingSubcommand))
     }
 
-    /// Runs the verb: once, or repeatedly with `--watch` or `--until`.
+    /// Runs the subcommand once, or repeatedly with `--watch` or `--until`.
     pub(crate) async fn run(&self, app: &mut App) -> Result<Exit, Stop> {
         let result = if self.watching.is_wanted() {
             watch::run(&self.watching, &*self.verb, app).await
@@ -145,7 +145,7 @@ impl Invocation {
         result
     }
 
-    /// Parses words that are separated by blanks.
+    /// Parses a space-separated command line.
     #[cfg(test)]
     pub(crate) fn parse(line: &str) -> Result<Self, clap::Error> {
         Self::new(&command().try_get_matches_from(line.split(' '))?)

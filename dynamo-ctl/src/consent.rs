@@ -20,7 +20,7 @@ pub struct Confirm {
 }
 
 impl Confirm {
-    /// Goes on if the name was given, or is typed now.
+    /// Succeeds if the name is given with `--confirm` or typed at a prompt.
     pub async fn wait(&self, output: &mut Output, at_stake: &Name) -> Result<(), Problem> {
         if let Some(given) = &self.confirm {
             return matches(given.as_str(), at_stake);
@@ -38,7 +38,7 @@ impl Confirm {
     }
 }
 
-/// Goes on if somebody says yes, or has said so beforehand.
+/// Succeeds if the user passed `--yes` or answers yes at a prompt.
 pub async fn agreed(output: &mut Output, is_given: bool, question: &str) -> Result<(), Problem> {
     if is_given {
         return Ok(());

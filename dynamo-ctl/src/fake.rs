@@ -34,7 +34,7 @@ use crate::form::{change, sample};
 use crate::output::tests::captured;
 use crate::problem::Stop;
 
-/// A cluster that is made up. It does what it is told, at once.
+/// The state of the fake cluster. Admin requests take effect immediately.
 pub(crate) struct Fake {
     pub(crate) view: ClusterView,
     pub(crate) ring: RingView,
@@ -42,17 +42,18 @@ pub(crate) struct Fake {
     pub(crate) replication: ReplicationReport,
     pub(crate) transfers: Vec<Transfer>,
     pub(crate) buckets: BTreeMap<BucketId, Bucket>,
-    /// What a node, counted from 0, answers to a look that nothing else here answers.
+    /// Overrides the response to a status request, given the node's index. `None` selects the default
+    /// response.
     pub(crate) looks: Looks,
-    /// What comes of a request of a client.
+    /// Handles client requests.
     pub(crate) requests: Requests,
-    /// What it was told, in order.
+    /// The admin requests received, in order.
     pub(crate) told: Vec<Admin>,
-    /// Which node, counted from 0, was told so.
+    /// The index of the node that received each admin request.
     pub(crate) told_at: Vec<usize>,
-    /// What it answers instead of doing it.
+    /// If set, admin requests fail with this error.
     pub(crate) refusal: Option<Failure>,
-    /// What happens before the next looks at the cluster, one at each.
+    /// State changes to apply, one before each request for the cluster view.
     pub(crate) steps: VecDeque<Step>,
 }
 
@@ -68,7 +69,7 @@ pub(crate) struct FakeCluster {
     endpoints: Vec<Endpoint>,
 }
 
-/// What a run of the program left behind.
+/// The exit status and output of a command.
 #[derive(Debug)]
 pub(crate) struct Ran {
     pub(crate) code: u8,
@@ -83,7 +84,8 @@ impl Ran {
 }
 
 impl FakeCluster {
-    /// Two members that answer, of a cluster of three and a node that waits; nothing is staged, and nothing is in the way.
+    /// Starts a cluster of three members and a pending node, in which two members respond. It has no staged
+    /// changes or blockers.
     pub(crate) fn new() -> Self {
         let home = tempfile::tempdir().unwrap();
         let cluster = ClusterId(7);
@@ -95,7 +97,7 @@ impl FakeCluster {
         for (node, endpoint) in view.nodes.iter_mut().zip(&endpoints) {
             node.address = endpoint.local_addr();
         }
-        // Whoever is down is not to be waited for.
+        // A closed port, so that requests to the down node fail fast.
         view.nodes[2].address = ([127, 0, 0, 1], 9).into();
         let mut plan = sample::plan();
         plan.blockers.clear();
@@ -152,12 +154,12 @@ impl FakeCluster {
         self.home.path().join(name)
     }
 
-    /// The node, counted from 0, is gone.
+    /// Stops the node with this index.
     pub(crate) async fn kill(&self, node: usize) {
         self.endpoints[node].shutdown("gone", std::time::Duration::ZERO).await;
     }
 
-    /// Runs a line, without the program's name; `{}` in it stands for the fixture's own folder.
+    /// Runs a command line, given without the program name. `{}` expands to the fixture's directory.
     pub(crate) async fn run(&self, line: &str) -> Ran {
         let line = line.replace("{}", &self.home.path().display().to_string());
         let config = self.path("config.toml");
@@ -274,14 +276,14 @@ impl Fake {
                 };
                 Seen::Proposals(vec![of("even"), of("quick")])
             }
-            // One of them tells all.
+            // The first node reports all transfers.
             Look::Transfers if number == 0 => Seen::Transfers(self.transfers.clone()),
             Look::Transfers => Seen::Transfers(Vec::new()),
             other => return Err(Failure::Refused { reason: format!("not in this fixture: {other:?}") }),
         })
     }
 
-    /// Of what is staged, and these; the same for the same.
+    /// Plans the staged changes plus `changes`. Equal changes get equal plan ids.
     fn plan_of(&self, changes: Vec<Change>) -> Plan {
         let staged = self.view.staged.iter().map(|staged| staged.change.clone());
         let changes: Vec<Change> = staged.chain(changes).collect();

@@ -43,30 +43,28 @@ pub struct Install {
     dry_run: bool,
 }
 
-/// The folders below which things are installed.
+/// The base directories of an installation.
 pub struct Places {
-    /// Data: `~/.local/share` or `/usr/local/share`.
+    /// `~/.local/share` or `/usr/local/share`.
     pub data: PathBuf,
-    /// A user's settings: `~/.config`; none for the system.
+    /// `~/.config`, or `None` for a system-wide installation.
     pub config: Option<PathBuf>,
 }
 
-/// A file, and where it goes.
+/// A file to install.
 pub struct Placed {
-    /// Where.
     pub path: PathBuf,
-    /// What is in it.
     pub contents: String,
 }
 
-/// What was done.
+/// The result of installing or uninstalling.
 #[derive(Debug, Serialize)]
 struct Done {
     what: &'static str,
     action: &'static str,
     dry_run: bool,
     files: Vec<PathBuf>,
-    /// What has to be done by hand.
+    /// Manual steps that remain for the user.
     left: Vec<String>,
 }
 
@@ -76,7 +74,6 @@ impl Install {
         self.is_wanted || self.uninstall
     }
 
-    /// Where things go.
     pub fn places(&self) -> Result<Places, Problem> {
         if self.system {
             return Ok(Places { data: self.prefix.join("share"), config: None });
@@ -88,7 +85,7 @@ impl Install {
         Ok(Places { data: base.data_dir(), config: Some(base.config_dir()) })
     }
 
-    /// Installs or removes these files, and says so.
+    /// Installs or removes `files`, and prints the result.
     pub fn run(
         &self,
         app: &mut App,
@@ -133,7 +130,7 @@ impl Install {
         Ok(files.iter().map(|file| file.path.clone()).collect())
     }
 
-    /// Removes these files, and those beside them that another version has installed.
+    /// Removes `files`, and any that another release installed in the same directories.
     fn remove(&self, files: &[Placed]) -> Result<Vec<PathBuf>, Problem> {
         let mut folders: Vec<&Path> = files.iter().filter_map(|file| file.path.parent()).collect();
         folders.sort();
@@ -158,14 +155,15 @@ fn is_there(path: &Path) -> bool {
     fs::symlink_metadata(path).is_ok()
 }
 
-/// Whether a file is called as our handouts are.
+/// Whether the file is named like one of our man pages or completion scripts.
 fn is_called_so(path: &Path) -> bool {
     let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
     let name = name.trim_start_matches('_');
     name.starts_with("dynamo-") || name.starts_with("dynamo.")
 }
 
-/// Whether a file carries our mark: it asks for completions as our scripts do, or has our manual's title.
+/// Whether the file has our marker: the completion subcommand in a script, or the manual's title in a man
+/// page.
 fn is_ours(path: &Path) -> bool {
     let text = fs::read_to_string(path).unwrap_or_default();
     let title = text.lines().take(5).find(|line| line.starts_with(".TH "));

@@ -8,7 +8,7 @@ use tokio::sync::watch;
 
 use crate::exit::Exit;
 
-/// Ctrl-C, as the program and a command that has something to bring home share it. Cheap to clone.
+/// Signal state shared between the main loop and a command that shuts down gracefully. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Interrupt {
     is_handled: Arc<AtomicBool>,
@@ -24,14 +24,14 @@ impl Default for Interrupt {
 }
 
 impl Interrupt {
-    /// From now on the command ends by itself after the first Ctrl-C, for which it waits with [`Self::told`].
+    /// Makes the command responsible for exiting after the first signal. It must wait on [`Self::signalled`].
     pub fn handle(&self) {
         self.is_handled.store(true, Relaxed);
     }
 
     /// Waits for the first Ctrl-C.
     pub async fn told(&self) {
-        // The sender is here, so that this cannot fail.
+        // Cannot fail, because `self` owns the sender.
         let _ = self.told.subscribe().wait_for(|is_told| *is_told).await;
     }
 
@@ -53,12 +53,12 @@ impl Interrupt {
         }
     }
 
-    /// How a program ends that was interrupted: as whoever interrupted it expects.
+    /// The conventional exit status for the signal that was received.
     pub fn exit(&self) -> Exit {
         if self.is_term.load(Relaxed) { Exit::Terminated } else { Exit::Interrupted }
     }
 
-    /// As if somebody had pressed it.
+    /// Simulates Ctrl-C.
     #[cfg(test)]
     pub(crate) fn press(&self) {
         self.told.send_replace(true);
@@ -71,7 +71,7 @@ async fn next(signal: &mut Option<Signal>) {
         None => None,
     };
     if heard.is_none() {
-        // Where it cannot be heard, nobody waits for it.
+        // The signal handler is unavailable, so never complete.
         std::future::pending::<()>().await;
     }
 }

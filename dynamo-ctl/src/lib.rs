@@ -2,20 +2,20 @@
 //!
 //! | module | purpose |
 //! |---|---|
-//! | `verb`, `command`, `prelude` | the trait that a command implements; the commands, one file a verb; what they all import |
+//! | `verb`, `command`, `prelude` | the trait that a subcommand implements; the subcommands, one per file; their common imports |
 //! | [`cli`], [`global`] | builds the parser from the list of commands; the options of every command |
 //! | [`app`] | the context of a command: settings, profile, connections |
-//! | [`members`], [`lookup`] | asks the cluster through any member; finds a node by name or id |
-//! | `survey` | gathers the facts for findings |
-//! | [`output`], [`form`] | prints tables, JSON and CSV; row types that several commands share |
+//! | [`members`], [`lookup`] | queries the cluster through any member; finds a node by name or id |
+//! | `survey` | collects the cluster state for health checks |
+//! | [`output`], [`form`] | prints tables, JSON and CSV; output schemas that several commands share |
 //! | `change`, [`consent`] | checks the output options before a change; asks for confirmation |
-//! | `remote` | refuses paths that name a remote location |
-//! | `watch`, `poll`, `pages` | `--watch` and `--until`; waits for a condition; walks a paged list |
-//! | [`progress`], [`interrupt`] | shows the progress of long work; handles Ctrl-C |
+//! | `remote` | rejects paths that name a remote location |
+//! | `watch`, `poll`, `pages` | `--watch` and `--until`; waits for a condition; iterates over a paged list |
+//! | [`progress`], [`interrupt`] | shows the progress of long operations; handles Ctrl-C |
 //! | [`dump`] | the format of `export` and `import` |
-//! | [`problem`], [`exit`] | errors; exit codes |
+//! | [`problem`], [`exit`] | errors; exit statuses |
 //! | [`text`], [`units`], [`stdio`] | bytes as text; counts, sizes, durations and dates; files and pipes |
-//! | [`manual`], [`install`], [`completion`] | generates and installs manual pages and completions; answers the shell |
+//! | [`manual`], [`install`], [`completion`] | generates and installs man pages and completions; handles completion requests |
 //!
 //! The wire protocol is handled by `dynamo-client`.
 
@@ -69,10 +69,10 @@ use crate::output::{Colour, Filter, Format, Output};
 use crate::problem::{Problem, Stop};
 use crate::text::preview;
 
-/// Of a word that cannot be understood, so many characters are repeated.
+/// The most characters of an invalid argument that an error message quotes.
 const WORD_TOLD_MAX: usize = 100;
 
-/// Runs the program with these arguments, the program's name first, and returns how it ends.
+/// Runs the program. `arguments` starts with the program name.
 pub fn run(arguments: &[OsString]) -> ExitCode {
     if let Some(answered) = completion::serve(arguments) {
         return answered;
@@ -120,7 +120,7 @@ pub fn run(arguments: &[OsString]) -> ExitCode {
         app.close().await;
         exit
     });
-    // A thread that still waits for standard input must not hold up the end.
+    // A thread that is blocked on standard input must not delay the exit.
     runtime.shutdown_background();
     let exit = exit.and_then(|exit| app.output.flush().map(|()| exit).map_err(Stop::from));
     match exit {
@@ -129,7 +129,7 @@ pub fn run(arguments: &[OsString]) -> ExitCode {
         Err(Stop::ClosedPipe) => Exit::Ok.code().into(),
         Err(Stop::Problem(problem)) => {
             let problem = change.as_ref().map_or(*problem.clone(), |change| change.annotate(*problem));
-            // What was written before belongs before it.
+            // Flush earlier output so that it precedes the error.
             let _ = app.output.flush();
             let problem = survey::with_way_out(&app, problem);
             app.output.problem(&problem);
@@ -138,7 +138,7 @@ pub fn run(arguments: &[OsString]) -> ExitCode {
     }
 }
 
-/// `help plan commit` asks what `plan commit --help` does.
+/// Rewrites `help plan commit` to `plan commit --help`.
 fn as_help(arguments: &[OsString]) -> Vec<OsString> {
     match arguments {
         [program, help, command @ ..] if help == "help" => {
@@ -148,7 +148,7 @@ fn as_help(arguments: &[OsString]) -> Vec<OsString> {
     }
 }
 
-/// What of results is shown, and what is made of them.
+/// Applies the column, sorting and `--jq` options to `output`.
 fn shape(output: &mut Output, invocation: &Invocation, matches: &ArgMatches) -> Result<(), Problem> {
     let global = &invocation.global;
     output.shape = global.shape.clone();
@@ -170,7 +170,7 @@ fn shape(output: &mut Output, invocation: &Invocation, matches: &ArgMatches) -> 
     Ok(())
 }
 
-/// Help and version are results; anything else is a wrong command line.
+/// Prints a parser error. `--help` and `--version` succeed, and anything else is a usage error.
 fn not_understood(arguments: &[OsString], error: &clap::Error) -> ExitCode {
     if !error.use_stderr() {
         return match output::print_help(error) {
@@ -191,8 +191,8 @@ fn not_understood(arguments: &[OsString], error: &clap::Error) -> ExitCode {
     Exit::Usage.code().into()
 }
 
-/// What the parser says, with long words of the command line shortened, behind which the reason would be out of sight;
-/// `None`: there are none.
+/// The parser's message with long arguments truncated, so that the reason stays visible. `None` if no
+/// argument is too long.
 fn without_long_words(error: &clap::Error) -> Option<String> {
     let words = error.context().filter_map(|(_, value)| match value {
         ContextValue::String(word) => Some(word),
@@ -205,7 +205,7 @@ fn without_long_words(error: &clap::Error) -> Option<String> {
     })
 }
 
-/// What the parser says, for programs: all lines up to the first empty one are the error, and its tip is the hint.
+/// Converts a parser message: its first paragraph becomes the error, and its tip the hint.
 fn usage(rendered: &str) -> Problem {
     let mut lines = rendered.lines().map(str::trim);
     let error: Vec<&str> = lines.by_ref().take_while(|line| !line.is_empty()).collect();
@@ -213,7 +213,7 @@ fn usage(rendered: &str) -> Problem {
     Problem::usage(error.join(" ").trim_start_matches("error: ")).try_this(tip.unwrap_or("see --help"))
 }
 
-/// Whether a command line that is otherwise not understood asks for JSON, or the environment where it says nothing.
+/// Whether an unparsable command line requests JSON. Without `-o`, the format from the environment applies.
 fn asks_for_json(arguments: &[OsString], otherwise: Option<String>) -> bool {
     let mut texts = arguments.iter().filter_map(|argument| argument.to_str());
     let mut format = otherwise;
@@ -227,7 +227,7 @@ fn asks_for_json(arguments: &[OsString], otherwise: Option<String>) -> bool {
     matches!(format.as_deref(), Some("json" | "jsonl"))
 }
 
-/// What libraries have to say: nothing, unless it is asked for.
+/// Enables library logging from `-vv` upwards.
 fn log_to_stderr(verbose: u8) {
     let level = match verbose {
         0 | 1 => return,
@@ -235,7 +235,7 @@ fn log_to_stderr(verbose: u8) {
         3 => tracing::Level::DEBUG,
         _ => tracing::Level::TRACE,
     };
-    // Only a second call could fail, and there is none.
+    // This fails only if called twice.
     let _ = tracing_subscriber::fmt()
         .with_max_level(level)
         .with_writer(std::io::stderr)

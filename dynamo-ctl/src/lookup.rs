@@ -14,24 +14,23 @@ use crate::exit::Exit;
 use crate::problem::Problem;
 use crate::text::few;
 
-/// Fewer digits are taken for a mistyped name.
+/// The shortest id prefix. Anything shorter is treated as a mistyped name.
 const DIGITS_LEAST: usize = 4;
 
 const ZONES_SHOWN: usize = 8;
 
-/// Whom a command is for.
+/// The nodes that a command applies to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Candidates {
-    /// Members, and those that were.
+    /// Current and former members.
     Members,
-    /// Nodes that wait to become members.
+    /// Nodes that are waiting to join.
     Newcomers,
-    /// Any of them.
     Anybody,
 }
 
 impl Candidates {
-    /// Of several nodes with one name those of the least rank are meant.
+    /// Among nodes with the same name, the lowest rank wins.
     fn rank(self, status: Status) -> u8 {
         match (self, status) {
             (Self::Anybody, _)
@@ -43,7 +42,7 @@ impl Candidates {
     }
 }
 
-/// The node that is meant.
+/// Finds a node by name or id prefix.
 pub fn find<'a>(nodes: &'a [NodeView], typed: &Name, whom: Candidates) -> Result<&'a NodeView, Problem> {
     let named: Vec<&NodeView> = nodes.iter().filter(|node| node.name == *typed).collect();
     let least = named.iter().map(|node| whom.rank(node.status)).min();
@@ -73,7 +72,7 @@ pub fn is_zone(nodes: &[NodeView], typed: &Name) -> bool {
     nodes.iter().all(|node| node.name != *typed) && zones(nodes).contains(&typed)
 }
 
-/// The members that the name of a node or a zone means.
+/// Resolves the name of a node or zone to its members.
 pub fn node_or_zone<'a>(nodes: &'a [NodeView], typed: &Name) -> Result<Vec<&'a NodeView>, Problem> {
     if is_zone(nodes, typed) {
         return zone(nodes, typed);
@@ -97,13 +96,13 @@ fn zones(nodes: &[NodeView]) -> Vec<&Name> {
     serving(nodes).map(|node| &node.zone).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
-/// What says which node is meant, whatever the command: its name, or its id where others have the name too.
+/// An identifier that selects `node` in any command: its name, or its id if the name is ambiguous.
 pub fn to_type(nodes: &[NodeView], node: &NodeView) -> String {
     let is_alone = nodes.iter().filter(|other| other.name == node.name).count() <= 1;
     if is_alone { node.name.to_string() } else { node.node.to_string() }
 }
 
-/// The name by which the members know a node that waits: its id where several wait under one name.
+/// Identifies a pending node in requests: its name, or its id if several pending nodes share the name.
 pub fn newcomer(nodes: &[NodeView], node: &NodeView) -> Name {
     let is_namesake = |other: &&NodeView| other.status == Status::Waiting && other.name == node.name;
     if nodes.iter().filter(is_namesake).count() <= 1 {
@@ -112,13 +111,13 @@ pub fn newcomer(nodes: &[NodeView], node: &NodeView) -> Name {
     node.node.to_string().parse().expect("sixteen digits are a name")
 }
 
-/// The member, or former member, whose name a node has that waits. Nobody else can join under it.
+/// The current or former member that has a pending node's name. No other node can join under that name.
 pub fn owner_of_name<'a>(nodes: &'a [NodeView], newcomer: &NodeView) -> Option<&'a NodeView> {
     let namesakes = nodes.iter().filter(|other| other.name == newcomer.name && other.node != newcomer.node);
     namesakes.into_iter().find(|other| other.status != Status::Waiting)
 }
 
-/// Why a node that waits cannot join, if its name is not its own.
+/// Fails if a pending node cannot join because its name is taken.
 pub fn has_own_name(nodes: &[NodeView], newcomer: &NodeView) -> Result<(), Problem> {
     let Some(owner) = owner_of_name(nodes, newcomer).filter(|_| newcomer.status == Status::Waiting) else {
         return Ok(());
@@ -143,7 +142,7 @@ pub fn has_own_name(nodes: &[NodeView], newcomer: &NodeView) -> Result<(), Probl
     })
 }
 
-/// Whether a change that is staged is about this node.
+/// Whether a staged change affects `node`.
 pub fn is_about(change: &Change, node: &NodeView) -> bool {
     let is_it = |named: &Name| *named == node.name || named.as_str() == node.node.to_string();
     match (change, node.status) {
@@ -201,7 +200,7 @@ mod tests {
 
     const ANEW: NodeId = NodeId(0x00c0_ffee_0000_0001);
 
-    /// Three members, one that waits, and a machine that was set up anew under the name of one of them.
+    /// Three members, a pending node, and a reinstalled machine with the name of the node at index `of`.
     fn nodes(of: usize) -> Vec<NodeView> {
         let mut nodes = sample::view().nodes;
         let anew = NodeView { node: ANEW, name: nodes[of].name.clone(), ..nodes[3].clone() };

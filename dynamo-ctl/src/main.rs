@@ -1,4 +1,4 @@
-//! `dynamo-ctl`: everything is in the library beside it, so that tests reach it too.
+//! The `dynamo-ctl` binary. The implementation is in the library, so that tests can use it.
 
 use std::process::ExitCode;
 

@@ -28,22 +28,22 @@ use crate::poll::Poller;
 use crate::problem::{Problem, StateAfter, Stop};
 use crate::text::few;
 
-/// Between two looks at whether a change has reached everybody.
+/// The interval between checks that a change has reached every member.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// How long one node may take to say what it knows: one that is gone is not waited for.
+/// The timeout of each such check, so that a dead node does not delay the command.
 const SPREAD_LOOK_MAX: Duration = Duration::from_millis(500);
 
-/// The cluster, and whom to ask about it.
+/// A cluster view, and the nodes to send requests to.
 pub struct Members {
-    /// As whoever knows most tells it.
+    /// The view of the node with the newest metadata.
     pub view: ClusterView,
     observer: Observer,
     order: Vec<SocketAddr>,
 }
 
 impl Members {
-    /// Asks every address of the profile; the newest view counts.
+    /// Queries every address of the profile and keeps the newest view.
     pub async fn find(app: &mut App) -> Result<Self, Stop> {
         let observer = app.observer().await?;
         Self::ask(observer).await
@@ -57,14 +57,14 @@ impl Members {
         Ok(Self { view, observer, order })
     }
 
-    /// The same, to ask every member how it is, and waiting no longer than this for each answer: there may be nobody at an address of
-    /// the profile.
+    /// Like [`Self::find`], for commands that query every member's status. `within` limits each request,
+    /// since some of the profile's addresses may be dead.
     pub async fn find_within(app: &mut App, within: Duration) -> Result<Self, Stop> {
         app.may_see_nodes()?;
         Self::ask(app.observer().await?.with_timeout(within)).await
     }
 
-    /// Asks again: whoever was known before, so that it does not matter which of them are still there.
+    /// Fetches the view again from all known nodes, so that any of them may have failed.
     pub async fn refresh(&mut self) -> Result<(), Problem> {
         let (view, answered) = self.observer.newest_cluster(&self.order).await?;
         self.order = order(answered, &self.order, &view);
@@ -72,25 +72,25 @@ impl Members {
         Ok(())
     }
 
-    /// The same, waiting no longer than this for each answer.
+    /// Sets the timeout of each request.
     #[must_use]
     pub fn with_timeout(mut self, timeout: Duration) -> Self {
         self.observer = self.observer.with_timeout(timeout);
         self
     }
 
-    /// Whom to ask, the best informed first.
+    /// The addresses to try, starting with the node that has the newest metadata.
     pub fn order(&self) -> &[SocketAddr] {
         &self.order
     }
 
-    /// What a plan of these changes on top of what is staged would do.
+    /// Previews the plan for the staged changes plus `changes`.
     pub async fn plan(&self, changes: PlanQuery) -> Result<Plan, Problem> {
         let planned = self.observer.preview_of_any(&self.order, changes).await;
         planned.map_err(|error| what_to_try_apart(error.into()))
     }
 
-    /// Ways to balance what is there.
+    /// Proposals for rebalancing the ring.
     pub async fn proposals(
         &self,
         objective: Objective,
@@ -99,17 +99,17 @@ impl Members {
         Ok(self.observer.proposals_of_any(&self.order, objective, moves_max).await?)
     }
 
-    /// The ring, partition by partition.
+    /// Fetches the owners of each partition.
     pub async fn ring(&self) -> Result<RingView, Problem> {
         Ok(self.observer.ring_of_any(&self.order).await?)
     }
 
-    /// The declared state, as clients know it.
+    /// Fetches the client's view of the cluster metadata.
     pub async fn map(&self) -> Result<ClusterMap, Problem> {
         Ok(self.observer.map_of_any(&self.order).await?)
     }
 
-    /// How these members stand; whoever has not answered in time is shown to be silent.
+    /// Fetches the status of the chosen members. A member that times out yields an error.
     pub async fn statuses_of(
         &self,
         within: Duration,
@@ -119,7 +119,7 @@ impl Members {
         self.observer.status_of_each(&census::each(members, within)).await
     }
 
-    /// What these members take in or give up at this moment; whoever has not answered in time is shown to be silent.
+    /// Fetches the current transfers of the chosen members. A member that times out yields an error.
     pub async fn transfers_of(
         &self,
         within: Duration,
@@ -129,13 +129,13 @@ impl Members {
         self.observer.transfers_of_each(&census::each(members, within)).await
     }
 
-    /// Has a member make a change. A change whose answer was lost is not asked for again.
+    /// Sends an admin request to one member. It is not retried if the response is lost.
     pub async fn change(&self, app: &mut App, change: &Admin) -> Result<Done, Stop> {
         let asked = self.administrator(app).await?.ask_first_of(&self.order, change).await;
         asked.map_err(|error| change_failed(error, where_to_look(change)))
     }
 
-    /// The same for a command.
+    /// Like [`Self::change`], for a [`Command`].
     pub async fn command(&self, app: &mut App, command: &Command) -> Result<Done, Stop> {
         let asked = self.administrator(app).await?.command(&self.order, command).await;
         let shows = match command {
@@ -157,7 +157,7 @@ impl Members {
         Ok(app.administrator_at(&addresses).await?.with_timeout(app.timeout()))
     }
 
-    /// Has each of these nodes do something of its own, all at the same time.
+    /// Sends a node-local admin request to each of `nodes` concurrently.
     pub async fn change_each(
         &self,
         app: &mut App,
@@ -172,13 +172,14 @@ impl Members {
         Ok(join_all(nodes.iter().map(ask)).await)
     }
 
-    /// Waits until every member that answers has this version of the declared state, or for so long; who has it not yet.
+    /// Waits up to `within` for every responding member to reach this metadata version. Returns those that
+    /// have not.
     pub async fn until_known(&self, version: u64, within: Duration) -> Vec<Name> {
         let is_there = |node: &&NodeView| node.liveness != Some(Liveness::Down);
         self.until_known_by(self.members().filter(is_there), version, within).await
     }
 
-    /// The same, of these.
+    /// Like [`Self::until_known`], for the given members.
     pub async fn until_known_by(
         &self,
         members: impl Iterator<Item = &NodeView>,
@@ -202,44 +203,44 @@ impl Members {
         }
     }
 
-    /// Those who hold data, or are to.
+    /// The joining, active and leaving members.
     pub fn members(&self) -> impl Iterator<Item = &NodeView> {
         self.view.nodes.iter().filter(|node| is_member(node))
     }
 
-    /// The same, and those who were given up for lost and still stand in replica lists.
+    /// The members, including lost ones that are still in replica lists.
     pub fn with_lost(&self) -> impl Iterator<Item = &NodeView> {
         self.view.nodes.iter().filter(|node| is_member(node) || node.status == Status::Lost)
     }
 
-    /// Somebody who looks at single nodes.
+    /// The observer, for querying individual nodes.
     pub fn observer(&self) -> &Observer {
         &self.observer
     }
 
-    /// The member that a name or an id means.
+    /// Finds a member by name or id.
     pub fn member(&self, typed: &Name) -> Result<&NodeView, Problem> {
         lookup::find(&self.view.nodes, typed, lookup::Candidates::Members)
     }
 
-    /// The node that waits and is meant by a name or an id. It can join under its name.
+    /// Finds a pending node by name or id, and checks that its name is free.
     pub fn newcomer(&self, typed: &Name) -> Result<&NodeView, Problem> {
         let node = lookup::find(&self.view.nodes, typed, lookup::Candidates::Newcomers)?;
         lookup::has_own_name(&self.view.nodes, node)?;
         Ok(node)
     }
 
-    /// The node that a name or an id means, member or not.
+    /// Finds any node by name or id.
     pub fn known(&self, typed: &Name) -> Result<&NodeView, Problem> {
         lookup::find(&self.view.nodes, typed, lookup::Candidates::Anybody)
     }
 
-    /// The operation whose id begins so.
+    /// Finds an operation by id prefix.
     pub fn operation(&self, id: &str) -> Result<&Operation, Problem> {
         operation(&self.view.operations, id)
     }
 
-    /// The operation under way, else the last that ended.
+    /// The running operation, or else the most recent one.
     pub fn latest_operation(&self) -> Result<&Operation, Problem> {
         let operations = &self.view.operations;
         operations
@@ -249,7 +250,7 @@ impl Members {
             .ok_or_else(|| Problem::new(Exit::NotFound, "no-operation", "there have been no ring changes"))
     }
 
-    /// What a node is called, or its id where it is not known any more.
+    /// The node's name, or its id if it is not in the view.
     pub fn name_of(&self, node: NodeId) -> String {
         name_of(&self.view, node)
     }
@@ -268,7 +269,7 @@ fn change_failed(error: ClientError, where_to_look: &str) -> Stop {
     problem.into()
 }
 
-/// Where it shows whether a change was made.
+/// The command that shows whether `change` was applied.
 fn where_to_look(change: &Admin) -> &'static str {
     match change {
         Admin::SetBucket { .. } | Admin::DeleteBucket { .. } => "`dynamo-ctl bucket list`",
@@ -280,7 +281,7 @@ fn where_to_look(change: &Admin) -> &'static str {
     }
 }
 
-/// Nodes say what to try behind what they refuse; people look for it on a line of its own.
+/// Moves the advice at the end of a node's refusal into the hint, which is printed on its own line.
 fn what_to_try_apart(problem: Problem) -> Problem {
     const NOTHING_DONE: &str = ": nothing was staged";
     match problem.error.split_once(&format!("{NOTHING_DONE}; ")) {
@@ -292,7 +293,8 @@ fn what_to_try_apart(problem: Problem) -> Problem {
     }
 }
 
-/// Why this node, and no other, has not done what it was asked to do.
+/// Converts the error of a request to one specific node, so that it does not suggest that all nodes are
+/// unreachable.
 pub fn not_done_by(node: impl Display, error: ClientError) -> Problem {
     if !matches!(error, ClientError::NoNodeReachable { .. }) {
         return error.into();
@@ -303,13 +305,13 @@ pub fn not_done_by(node: impl Display, error: ClientError) -> Problem {
         .try_this("run `dynamo-ctl status` to see which nodes are down")
 }
 
-/// An answer that is to another question.
+/// The error for a response of the wrong type.
 pub fn strange() -> Problem {
     Problem::new(Exit::Other, "strange-answer", "unexpected response from the node")
         .try_this("check that dynamo-ctl and the nodes run the same version")
 }
 
-/// What a node is called, or its id where it is not known any more.
+/// The node's name, or its id if it is not in the view.
 pub fn name_of(view: &ClusterView, node: NodeId) -> String {
     let known = view.nodes.iter().find(|known| known.node == node);
     known.map_or_else(|| node.to_string(), |known| known.name.to_string())
@@ -339,8 +341,9 @@ fn is_member(node: &NodeView) -> bool {
     matches!(node.status, Status::Joining | Status::Active | Status::Leaving)
 }
 
-/// Whoever answered, then whoever did not, then every other member. Among those that answered, joining and leaving
-/// members come last: one that loses its membership during a change never reports the outcome.
+/// The failover order: nodes that responded, nodes that did not, then all other members. Within the first
+/// group, joining and leaving members come last, because a node that loses its membership during a change
+/// never reports the outcome.
 fn order(answered: Vec<SocketAddr>, asked: &[SocketAddr], view: &ClusterView) -> Vec<SocketAddr> {
     let members = view.nodes.iter().filter(|node| is_member(node)).map(|node| node.address);
     let mut order = answered;
@@ -357,10 +360,10 @@ fn order(answered: Vec<SocketAddr>, asked: &[SocketAddr], view: &ClusterView) ->
     order
 }
 
-/// How long a change may take to reach the members, before those who lack it are named.
+/// How long to wait for a change to propagate before listing the members that lack it.
 const SPREAD_MAX: Duration = Duration::from_secs(3);
 
-/// Waits until members know of a change, so that whatever is asked next is answered in its light, whoever answers.
+/// Waits for a change to propagate, so that the next command sees it on any node.
 pub(crate) async fn until_known(app: &mut App, members: &Members, version: u64) {
     let behind = members.until_known(version, SPREAD_MAX).await;
     if !behind.is_empty() {

@@ -37,20 +37,20 @@ use crate::output::table::safe;
 use crate::problem::Problem;
 use crate::text::json_for_a_terminal;
 
-/// Where output goes, and how.
+/// The output streams and formatting options.
 #[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own about where output goes")]
 pub struct Output {
-    /// What was asked for; `None`: what suits the command.
+    /// The requested format. `None` selects the command's default.
     pub format: Option<Format>,
     /// Whether standard output is a terminal.
     pub is_terminal: bool,
-    /// Whether somebody can be asked: standard input and standard error are terminals.
+    /// Whether prompts are possible: standard input and standard error are both terminals.
     pub is_interactive: bool,
-    /// What of results is shown.
+    /// Column selection and row order.
     pub shape: Shape,
-    /// The fields that items have, for the header of a list that has none.
+    /// The items' field names, for the CSV header of an empty list.
     pub fields: Vec<String>,
-    /// What is made of JSON before it is written.
+    /// The `--jq` filter.
     pub filter: Option<Filter>,
     frame: Option<Frame>,
     colour: bool,
@@ -60,7 +60,7 @@ pub struct Output {
 }
 
 impl Output {
-    /// The process's own streams.
+    /// Writes to standard output and standard error.
     pub fn of_process(format: Option<Format>, colour: Colour, verbose: bool) -> Self {
         let is_terminal = io::stdout().is_terminal();
         Self {
@@ -83,7 +83,7 @@ impl Output {
         self.format.unwrap_or(Format::Table)
     }
 
-    /// Writes a result in the format that was asked for.
+    /// Writes a result in the requested format.
     pub fn document<H: Serialize, T: Item>(&mut self, document: &Document<H, T>) -> io::Result<()> {
         self.document_then(document, &[])
     }
@@ -98,7 +98,7 @@ impl Output {
         self.document(&Document { kind, head, lines: Vec::new(), items })
     }
 
-    /// Writes a result, and for people some lines below its table.
+    /// Writes a result. Table formats also get the lines in `after`.
     pub fn document_then<H: Serialize, T: Item>(
         &mut self,
         document: &Document<H, T>,
@@ -112,7 +112,7 @@ impl Output {
             frame.keep(machine::whole(document, &Shape::default())?);
         }
         let hidden = self.hide_columns(document.items);
-        // What is asked for now stays as it is while it is written.
+        // Move the shape out, because writing borrows `self` mutably.
         let shape = std::mem::take(&mut self.shape);
         let written = self.write_document(document, &shape, &hidden);
         self.shape = shape;
@@ -157,14 +157,14 @@ impl Output {
         }
     }
 
-    /// The items in the order that was asked for.
+    /// Sorts the items according to `--sort-by`.
     pub fn sorted<T: Item>(&self, items: Vec<T>) -> io::Result<Vec<T>> {
         let order = self.shape.order(&items)?;
         let mut items: Vec<Option<T>> = items.into_iter().map(Some).collect();
         Ok(order.into_iter().filter_map(|item| items.get_mut(item)?.take()).collect())
     }
 
-    /// A JSON line as it is written; with the moment in it where looks follow one another.
+    /// Renders a JSON line through the filter, adding a timestamp in watch mode.
     fn json_text_of(&self, mut line: Value) -> io::Result<String> {
         if let Some(frame) = &self.frame {
             frame.stamp(&mut line);
@@ -173,7 +173,7 @@ impl Output {
         Ok(self.fit(text?))
     }
 
-    /// What programs read, as a terminal may be shown it.
+    /// Escapes control characters in machine output if it goes to a terminal.
     fn fit(&self, text: String) -> String {
         if self.is_terminal { json_for_a_terminal(&text).into_owned() } else { text }
     }
@@ -186,7 +186,7 @@ impl Output {
         Ok(())
     }
 
-    /// Writes a result without items; the name is what those get who want only that.
+    /// Writes a result without items. `-o name` prints only `name`.
     pub fn fact<H: Serialize>(
         &mut self,
         kind: &'static str,
@@ -211,33 +211,33 @@ impl Output {
         self.write(text.as_bytes())
     }
 
-    /// What is to be said of the whole of a stream, as a JSON line: the columns are those of its items.
+    /// Writes the summary of a stream as a JSON line. `--columns` applies only to the items.
     pub fn json_line_of_the_whole(&mut self, kind: &str, whole: &impl Serialize) -> io::Result<()> {
         let text = self.json_text_of(machine::object(kind, to_value(whole)?))?;
         self.write(text.as_bytes())
     }
 
-    /// The same line as a program is given it that is run from here.
+    /// Renders an item as a JSON line for a child process.
     pub fn json_text(kind: &str, item: &impl Serialize) -> io::Result<String> {
         Ok(machine::object(kind, to_value(item)?).to_string())
     }
 
-    /// Writes bytes as they are.
+    /// Writes raw bytes.
     pub fn bytes(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.write(bytes)
     }
 
-    /// Writes what was kept back so far.
+    /// Flushes standard output, unless a frame is being captured.
     pub fn flush(&mut self) -> io::Result<()> {
         if self.frame.is_some() { Ok(()) } else { self.out.flush() }
     }
 
-    /// From here on what is written is kept, as one look of several.
+    /// Starts capturing the output of one watch iteration.
     pub fn begin_frame(&mut self) {
         self.frame = Some(Frame::new(&crate::units::now()));
     }
 
-    /// Has what is waited for judged by this document, because people are shown another.
+    /// Sets the document that `--until` evaluates, for commands that display a different one.
     pub fn judged_by<H: Serialize, T: Item>(&mut self, document: &Document<H, T>) -> io::Result<()> {
         if let Some(frame) = &mut self.frame {
             frame.keep(machine::whole(&document.erased()?, &Shape::default())?);
@@ -245,12 +245,12 @@ impl Output {
         Ok(())
     }
 
-    /// What was written since the frame was begun; from here on it is written again.
+    /// Stops capturing and returns the frame.
     pub fn end_frame(&mut self) -> Frame {
         self.frame.take().unwrap_or_default()
     }
 
-    /// Writes what a look has written, and these words beside it.
+    /// Writes a frame to standard output, and `notes` to standard error.
     pub fn pass_on(&mut self, frame: &Frame, notes: &str) -> io::Result<()> {
         self.out.write_all(&frame.out)?;
         self.out.flush()?;
@@ -258,46 +258,46 @@ impl Output {
         Ok(())
     }
 
-    /// Puts what a look has written on the terminal, where the last one was.
+    /// Draws a frame on the terminal over the previous one.
     pub fn draw(&mut self, title: &str, frame: &Frame, notes: &str, is_first: bool) -> io::Result<()> {
         let text = format!("{title}\n{}{notes}", String::from_utf8_lossy(&frame.out));
         self.out.write_all(frame::screen(&text, frame::terminal_rows(), is_first).as_bytes())?;
         self.out.flush()
     }
 
-    /// Lines beside the result, as they are: what somebody is to agree to, or how far something is.
+    /// Writes lines to standard error without a prefix, such as progress or the details before a prompt.
     pub fn tell(&mut self, lines: &[String]) {
         let text: String = lines.iter().map(|line| safe(line) + "\n").collect();
         if let Some(frame) = &mut self.frame {
             return frame.note(&text);
         }
-        // Where standard error is closed, nobody wants to know.
+        // A closed standard error is not a failure.
         let _ = self.err.write_all(text.as_bytes());
     }
 
-    /// How far something is, as one JSON object on one line of standard error.
+    /// Writes one JSON line to standard error, for progress reports.
     pub fn tell_json(&mut self, kind: &str, fields: &impl Serialize) -> io::Result<()> {
         let line = machine::object(kind, to_value(fields)?).to_string();
         let _ = writeln!(self.err, "{}", json_for_a_terminal(&line));
         Ok(())
     }
 
-    /// A question, after which the answer is typed.
+    /// Writes a prompt to standard error, without a newline.
     pub fn ask(&mut self, question: &str) {
         let _ = write!(self.err, "{} ", safe(question));
         let _ = self.err.flush();
     }
 
-    /// A word beside the result.
+    /// Writes a `note:` line to standard error.
     pub fn note(&mut self, text: &str) {
         if let Some(frame) = &mut self.frame {
             return frame.note(&format!("note: {}\n", safe(text)));
         }
-        // Where standard error is closed, nobody wants to know.
+        // A closed standard error is not a failure.
         let _ = writeln!(self.err, "note: {}", safe(text));
     }
 
-    /// A word for whoever pressed Ctrl-C, below what stands there half done.
+    /// Writes a note after Ctrl-C. On a terminal, it first ends the unfinished line.
     pub fn interrupted(&mut self, text: &str) {
         if self.is_interactive {
             let _ = writeln!(self.err);
@@ -305,14 +305,15 @@ impl Output {
         self.note(text);
     }
 
-    /// A word that only those who asked for more get.
+    /// Writes a note only with `--verbose`.
     pub fn detail(&mut self, text: &str) {
         if self.verbose {
             self.note(text);
         }
     }
 
-    /// What went wrong: three lines, or one JSON object. Whoever sits at a terminal also sees the code, which `explain` knows.
+    /// Prints an error as up to three lines, or as one JSON object. A terminal also shows the code for
+    /// `explain`.
     pub fn problem(&mut self, problem: &Problem) {
         let text = if self.format.is_some_and(Format::is_json) {
             json_for_a_terminal(&problem.to_json()).into_owned() + "\n"
@@ -327,10 +328,10 @@ impl Output {
     }
 }
 
-/// Help, version, or what the command line's parser has to say; it knows which stream is right.
+/// Prints help, the version or a parser error to the stream that clap selects.
 pub fn print_help(message: &clap::Error) -> io::Result<()> {
     let printed = message.print().and_then(|()| io::stdout().flush());
-    // Where nobody reads it, there is nobody to tell.
+    // A closed pipe is not a failure.
     printed.or_else(|error| if error.kind() == io::ErrorKind::BrokenPipe { Ok(()) } else { Err(error) })
 }
 

@@ -6,7 +6,6 @@ pub(crate) struct Pages<C> {
 }
 
 impl<C: Clone + PartialEq> Pages<C> {
-    /// Begins at this cursor.
     pub(crate) fn new(first: C) -> Self {
         Self { cursor: Some(first) }
     }

@@ -1,4 +1,4 @@
-//! What nearly every verb needs.
+//! Common imports of subcommands.
 
 pub(crate) use std::ffi::OsString;
 pub(crate) use std::path::{Path, PathBuf};

@@ -11,37 +11,32 @@ use shared::error::Outcome;
 
 use crate::exit::Exit;
 
-/// The version of the shape of machine output. It only grows; a field never changes its meaning.
+/// The schema version of machine output. Fields may be added, but never change their meaning.
 pub const SCHEMA: u32 = 1;
 
-/// Why a command did not do what was asked for.
+/// A command's error.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
-    /// How the program ends.
     pub exit: Exit,
     /// A stable name for scripts.
     pub code: &'static str,
-    /// What.
+    /// The error message.
     pub error: String,
-    /// Why.
     pub cause: Option<String>,
-    /// The node whose answer the error is, where nobody said anything else.
+    /// The node that returned the error, if no other node responded differently.
     pub said_by: Option<String>,
-    /// What to try.
+    /// A suggested fix.
     pub hint: Option<String>,
-    /// Whether something was changed all the same.
     pub outcome: StateAfter,
 }
 
-/// What a command that went wrong has left behind.
+/// Whether a failed command changed anything.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum StateAfter {
-    /// All is as it was.
     Unchanged,
-    /// Nobody can say.
     Unknown,
-    /// What was asked for, or a part of it, is done.
+    /// The change was applied, fully or in part.
     Changed,
 }
 
@@ -54,7 +49,7 @@ impl From<Outcome> for StateAfter {
     }
 }
 
-/// The same, as JSON.
+/// The JSON representation of a [`Problem`].
 #[derive(Serialize)]
 struct Machine<'a> {
     schema: u32,
@@ -68,7 +63,7 @@ struct Machine<'a> {
 }
 
 impl Problem {
-    /// A problem without cause and hint, that left nothing behind.
+    /// An error that changed nothing, without a cause or hint.
     pub fn new(exit: Exit, code: &'static str, error: impl Into<String>) -> Self {
         Self {
             exit,
@@ -81,7 +76,7 @@ impl Problem {
         }
     }
 
-    /// The command line is wrong.
+    /// An invalid command line.
     pub fn usage(error: impl Into<String>) -> Self {
         Self::new(Exit::Usage, "usage", error)
     }
@@ -95,39 +90,37 @@ impl Problem {
         if is_full { problem.try_this("free some disk space, then run the command again") } else { problem }
     }
 
-    /// The same problem, and why.
     #[must_use]
     pub fn because(mut self, cause: impl Into<String>) -> Self {
         self.cause = Some(cause.into());
         self
     }
 
-    /// The same problem, and what to try.
     #[must_use]
     pub fn try_this(mut self, hint: impl Into<String>) -> Self {
         self.hint = Some(hint.into());
         self
     }
 
-    /// The same problem, after something was changed.
+    /// Records that something was changed before the failure.
     #[must_use]
     pub fn after_a_change(mut self) -> Self {
         self.outcome = StateAfter::Changed;
         self
     }
 
-    /// What is behind it, in one line: the cause, or the error itself where there is none.
+    /// The cause, or the error message if there is none.
     pub fn why(&self) -> &str {
         self.cause.as_ref().unwrap_or(&self.error)
     }
 
-    /// What stands below the error.
+    /// The text of the `cause:` line.
     pub fn cause_in_words(&self) -> Option<Cow<'_, str>> {
         let said_by = || self.said_by.as_ref().map(|node| format!("reported by {node}").into());
         self.cause.as_deref().map(Cow::from).or_else(said_by)
     }
 
-    /// The same as an error of writing; [`Stop`] finds it again there.
+    /// Wraps the problem in an I/O error. Converting that to [`Stop`] unwraps it.
     pub fn into_io(self) -> io::Error {
         io::Error::other(self)
     }
@@ -144,13 +137,12 @@ impl Problem {
             hint: self.hint.as_deref(),
             outcome: self.outcome,
         };
-        // Numbers and strings are all there is in it.
+        // Serializing numbers and strings cannot fail.
         serde_json::to_string(&machine).unwrap_or_default()
     }
 }
 
 impl fmt::Display for Problem {
-    /// Two or three lines.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "error: {}", self.error)?;
         if let Some(cause) = self.cause_in_words() {
@@ -167,7 +159,7 @@ impl std::error::Error for Problem {}
 
 impl From<ClientError> for Problem {
     fn from(error: ClientError) -> Self {
-        // What one node answered is the error; that it was this node is all that is left to be said.
+        // If a single node responded, the cause would repeat the error, so only name the node.
         let said_by = error.answered_by().map(ToString::to_string);
         Self {
             exit: Exit::of(&error),
@@ -194,12 +186,11 @@ impl From<AuthorityError> for Problem {
     }
 }
 
-/// A stream that cannot be written. A closed pipe is no problem and is told apart in [`crate::run`].
+/// Why a command ended early.
 #[derive(Debug)]
 pub enum Stop {
-    /// Something to tell.
     Problem(Box<Problem>),
-    /// Nobody reads any more.
+    /// The reader closed standard output. [`crate::run`] treats this as success.
     ClosedPipe,
 }
 

@@ -18,15 +18,15 @@ use tokio::net::unix::pipe::Sender;
 
 use crate::problem::Problem;
 
-/// Most bytes of a context as text, with what may stand around it.
+/// The maximum size of a context as text, including surrounding whitespace.
 const CONTEXT_TEXT_BYTES_MAX: usize = shared::context::CONTEXT_BYTES_MAX * 2;
 
 const OVER_LIMIT: &str = "exceeds the hard limit";
 
-/// Nobody types more than that in answer to a question.
+/// The maximum length of an answer to a prompt.
 const LINE_BYTES_MAX: u64 = 1024;
 
-/// The value that an argument stands for: itself, `-` for standard input, `@FILE` for a file's bytes.
+/// Resolves a value argument: `-` reads standard input, `@FILE` reads a file, and anything else is literal.
 pub async fn value(argument: &OsStr, is_literal: bool) -> Result<Value, Problem> {
     let bytes = argument.as_bytes();
     if is_literal {
@@ -67,18 +67,18 @@ pub async fn context_in(path: &Path) -> Result<Context, Problem> {
     text.parse().map_err(|error: shared::context::NotAContext| wrong(error.to_string()))
 }
 
-/// The file that a context is to be written to. It is opened before anything is changed: whoever cannot be given the context
-/// had better not write.
+/// The output file for a context. It is opened before the request, so that no write happens if its context
+/// cannot be saved.
 #[derive(Debug)]
 pub struct ContextFile {
     path: PathBuf,
     file: fs::File,
-    /// Whether it was made for this, and has no context yet.
+    /// Whether the file was created here and is still empty. If so, it is removed on drop.
     is_unused: bool,
 }
 
 impl ContextFile {
-    /// Opens it, and leaves what is in it.
+    /// Opens the file without truncating it.
     pub fn open(path: &Path) -> Result<Self, Problem> {
         if path == Path::new("-") {
             return Err(Problem::usage("cannot write a context to standard output")
@@ -96,13 +96,13 @@ impl ContextFile {
         self.replace(format!("{context}\n").as_bytes())
     }
 
-    /// Leaves no context there: an older one would be taken for the new one.
+    /// Empties the file, so that an old context is not mistaken for the new one.
     pub fn clear(mut self) -> Result<(), Problem> {
         self.replace(b"")
     }
 
     fn replace(&mut self, text: &[u8]) -> Result<(), Problem> {
-        // Only files have a length; a pipe takes what it is given.
+        // A pipe cannot be truncated.
         let is_file = self.file.metadata().is_ok_and(|about| about.is_file());
         let emptied = if is_file { self.file.set_len(0) } else { Ok(()) };
         let written = emptied.and_then(|()| self.file.write_all(text));
@@ -118,7 +118,7 @@ impl Drop for ContextFile {
     }
 }
 
-/// The text of a file, or of standard input for `-`, however it was saved; of at most so many bytes.
+/// Like [`bytes()`], decoded from any supported text encoding.
 pub async fn text(path: &Path, bytes_max: usize) -> Result<String, Problem> {
     let bytes = bytes(path, bytes_max).await?;
     shared::text::decode(&bytes).map_err(|error| {
@@ -126,7 +126,7 @@ pub async fn text(path: &Path, bytes_max: usize) -> Result<String, Problem> {
     })
 }
 
-/// What is in a file, or in standard input for `-`; at most so many bytes.
+/// Reads a file, or standard input for `-`. Fails if it exceeds `bytes_max`.
 pub async fn bytes(path: &Path, bytes_max: usize) -> Result<Vec<u8>, Problem> {
     if path == Path::new("-") {
         return standard_input(bytes_max).await;
@@ -135,9 +135,9 @@ pub async fn bytes(path: &Path, bytes_max: usize) -> Result<Vec<u8>, Problem> {
     bounded(file, bytes_max).map_err(|error| Problem::file("read", path, &error))
 }
 
-/// Waits until nobody reads standard output any more: a pipe whose other end is closed. Where that cannot be seen, for ever.
+/// Waits until the reader of standard output closes the pipe. Never completes if that cannot be detected.
 pub async fn nobody_reads() {
-    // Only watched, never written to: the descriptor blocks, as the one that is printed to does.
+    // The duplicate is only polled, never written to, so it can stay in blocking mode like the original.
     let watched = io::stdout().as_fd().try_clone_to_owned().and_then(Sender::from_owned_fd_unchecked);
     match watched {
         Ok(watched) if watched.ready(Interest::ERROR).await.is_ok() => {}
@@ -145,8 +145,8 @@ pub async fn nobody_reads() {
     }
 }
 
-/// One line of standard input, as somebody types it, without blanks around it; empty at its end. Read in a thread of its
-/// own, so that Ctrl-C is heard meanwhile.
+/// Reads a trimmed line from standard input, which is empty at EOF. A blocking thread keeps Ctrl-C
+/// responsive.
 pub async fn line() -> Result<String, Problem> {
     let read = tokio::task::spawn_blocking(|| {
         let mut line = String::new();
@@ -156,7 +156,7 @@ pub async fn line() -> Result<String, Problem> {
     read.map_err(|error| Problem::file("read", Path::new("standard input"), &error))
 }
 
-/// All of standard input, up to so many bytes. Read in a thread of its own, so that Ctrl-C is heard meanwhile.
+/// Reads standard input up to `bytes_max`. A blocking thread keeps Ctrl-C responsive.
 async fn standard_input(bytes_max: usize) -> Result<Vec<u8>, Problem> {
     let read = tokio::task::spawn_blocking(move || bounded(io::stdin().lock(), bytes_max)).await;
     let read = read.unwrap_or_else(|error| Err(io::Error::other(error)));
@@ -172,7 +172,7 @@ fn bounded(from: impl Read, bytes_max: usize) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Whether both would be read from standard input.
+/// Whether both the value and the context would be read from standard input.
 pub fn read_it_twice(value: &OsString, is_literal: bool, context_in: Option<&Path>) -> bool {
     value == "-" && !is_literal && context_in == Some(Path::new("-"))
 }

@@ -28,13 +28,13 @@ use crate::members::{Members, strange};
 use crate::problem::{Problem, Stop};
 use crate::units::now_ms;
 
-/// How long one node may take for an answer, unless --timeout says otherwise.
+/// The default timeout for each node, which `--timeout` overrides.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(2);
 
-/// An hour of samples of ten seconds, from which the disk of an older release is judged.
+/// An hour of ten-second samples, used to assess disk usage on nodes of older releases.
 const TENS: u32 = 360;
 
-/// A cluster at one moment.
+/// A snapshot of the cluster's state.
 pub(crate) struct Survey {
     pub(crate) map: ClusterMap,
     /// The members by name, and their statuses in the same order.
@@ -49,7 +49,7 @@ pub(crate) struct Survey {
 }
 
 impl Survey {
-    /// With the thresholds of the file of profiles.
+    /// Collects the state, using the thresholds from the configuration file.
     pub(crate) async fn take(app: &App, members: &Members) -> Result<Self, Stop> {
         Self::with(app, members, &Criteria::default().with(app.profiles()?.thresholds())).await
     }
@@ -109,15 +109,15 @@ impl Survey {
         }
     }
 
-    /// Whether a member responds here, but not to most of the others.
+    /// Whether a member responds to this tool, but not to most of its peers.
     pub(crate) fn is_cut_off(&self, node: NodeId) -> bool {
         self.isolated.contains(&node)
             || self.facts.nodes.iter().any(|known| known.node == node && self.facts.is_shut_out(known))
     }
 }
 
-/// Asks silent nodes that their peers see up once more. A distant node that has just come back may have had too
-/// little time. If one stays silent, this takes all of `within`, so that its peers notice if it has died.
+/// Retries unresponsive nodes that their peers consider up, since a distant node that has just restarted may
+/// need more time. If one still fails, this waits out `within`, so that its peers can detect the failure.
 async fn retry(
     observer: &Observer,
     addresses: &[SocketAddr],
@@ -157,7 +157,8 @@ fn is_seen_up(node: &NodeView, statuses: &Answers<NodeStatus>) -> bool {
     peers.any(|peer| peer.node == node.node && peer.liveness == Liveness::Up)
 }
 
-/// Asks those that have answered for everything. What they say now is newer than the silence of the others.
+/// Fetches full details from the nodes that responded. These responses are newer than the other nodes'
+/// timeouts.
 async fn ask_again(
     observer: &Observer,
     began_ms: u64,
@@ -222,7 +223,8 @@ pub(crate) fn outline(findings: &[Diagnosis]) -> Vec<String> {
     findings.iter().map(line).chain(pointer).collect()
 }
 
-/// Adds the way out to a problem that leaves nobody to ask: no node answers, or the profile's own certificate has ended.
+/// Adds recovery steps to an error that prevents any query: no node is reachable, or the profile's
+/// certificate has expired.
 pub(crate) fn with_way_out(app: &App, problem: Problem) -> Problem {
     let is_dead_end = ["no-node-reachable", "not-authorised", "credentials"].contains(&problem.code);
     let Some(viewpoint) = is_dead_end.then(|| viewpoint(app).ok()).flatten() else { return problem };

@@ -25,7 +25,7 @@ pub enum KeyEncoding {
 }
 
 impl KeyEncoding {
-    /// The bytes that an argument stands for.
+    /// Decodes a command line argument.
     pub fn decode(self, argument: &OsStr) -> Result<Bytes, String> {
         let text = argument.to_string_lossy();
         match self {
@@ -38,12 +38,11 @@ impl KeyEncoding {
         }
     }
 
-    /// The key that an argument stands for.
+    /// Decodes a command line argument and validates it as a key.
     pub fn key(self, text: &OsStr) -> Result<Key, String> {
         Key::new(self.decode(text)?).map_err(|error| error.to_string())
     }
 
-    /// The bytes as they are written.
     pub fn encode(self, bytes: &[u8]) -> Vec<u8> {
         match self {
             Self::Utf8 => bytes.to_vec(),
@@ -60,13 +59,11 @@ fn unhex(digits: &[u8]) -> Option<Bytes> {
     digits.chunks(2).map(|pair| u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok()).collect()
 }
 
-/// Bytes in JSON: `{"utf8": "..."}` where they are that, `{"base64": "..."}` where they are not.
+/// Bytes in JSON: `{"utf8": "..."}` if they are valid UTF-8, otherwise `{"base64": "..."}`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum JsonBytes {
-    /// Text.
     Utf8(String),
-    /// Anything.
     Base64(String),
 }
 
@@ -80,7 +77,7 @@ impl From<&[u8]> for JsonBytes {
 }
 
 impl JsonBytes {
-    /// The bytes that it stands for.
+    /// Decodes the bytes.
     pub fn bytes(&self) -> Result<Bytes, String> {
         match self {
             Self::Utf8(text) => Ok(Bytes::copy_from_slice(text.as_bytes())),
@@ -92,28 +89,28 @@ impl JsonBytes {
     }
 }
 
-/// Whether a terminal can be shown these bytes without doing what they say.
+/// Whether the bytes are UTF-8 without control characters, apart from newlines and tabs.
 pub fn is_fit_for_a_terminal(bytes: &[u8]) -> bool {
     std::str::from_utf8(bytes).is_ok_and(|text| {
         text.chars().all(|character| matches!(character, '\n' | '\t') || !character.is_control())
     })
 }
 
-/// JSON, or whatever else programs read, with every character escaped that a terminal would obey; the serializer of JSON
-/// leaves some of them as they are.
+/// Escapes control characters in JSON or other machine output. The JSON serializer leaves some of them
+/// unescaped.
 pub fn json_for_a_terminal(json: &str) -> Cow<'_, str> {
     let is_obeyed = |character: char| character.is_control() && !matches!(character, '\n' | '\t');
     if !json.contains(is_obeyed) {
         return Cow::Borrowed(json);
     }
-    // In JSON they can only be inside of strings.
+    // In JSON they occur only inside strings, where this escape is valid.
     let escaped = |character: char| {
         if is_obeyed(character) { format!("\\u{:04x}", u32::from(character)) } else { character.to_string() }
     };
     Cow::Owned(json.chars().map(escaped).collect())
 }
 
-/// The text with every character spelled out that is not seen, or that turns the text around it.
+/// Escapes invisible characters and bidirectional controls.
 pub fn visible(text: &str) -> Cow<'_, str> {
     let is_hidden = |character: char| matches!(character, '\u{61c}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}');
     if !text.contains(is_hidden) {
@@ -125,7 +122,7 @@ pub fn visible(text: &str) -> Cow<'_, str> {
     Cow::Owned(text.chars().map(spelled).collect())
 }
 
-/// Bytes on one line of a terminal, shortened to so many characters.
+/// Renders bytes as one terminal-safe line of at most `characters_max` characters.
 pub fn preview(bytes: &[u8], characters_max: usize) -> String {
     let shown = if is_fit_for_a_terminal(bytes) {
         String::from_utf8_lossy(bytes).replace('\n', "\\n").replace('\t', "\\t")
@@ -140,19 +137,19 @@ pub fn preview(bytes: &[u8], characters_max: usize) -> String {
     shown.chars().take(characters_max.saturating_sub(1)).chain(['…']).collect()
 }
 
-/// A value before and after; once, where it stays.
+/// Formats `before -> after`, or a single value if they are equal.
 pub fn becomes(before: &str, after: &str) -> String {
     if before == after { after.to_owned() } else { format!("{before} -> {after}") }
 }
 
-/// The first few of many, and how many more there are.
+/// Joins up to `shown_max` items, followed by "and N more".
 pub fn few<T: ToString>(all: &[T], shown_max: usize) -> String {
     let shown: Vec<String> = all.iter().take(shown_max).map(ToString::to_string).collect();
     let more = all.len() - shown.len();
     if more == 0 { shown.join(", ") } else { format!("{} and {more} more", shown.join(", ")) }
 }
 
-/// Rows whose columns begin one below the other, two blanks apart.
+/// Aligns rows into columns separated by two spaces.
 pub fn aligned(rows: &[Vec<String>]) -> Vec<String> {
     let width = |column: usize| {
         let cells = rows.iter().filter_map(|row| row.get(column));
@@ -167,12 +164,12 @@ pub fn aligned(rows: &[Vec<String>]) -> Vec<String> {
     rows.iter().map(line).collect()
 }
 
-/// A text with blanks behind it, up to this width on a terminal, where a character may be as wide as two.
+/// Pads text with spaces to a display width. Some characters occupy two columns.
 pub fn padded(text: &str, width: usize) -> String {
     format!("{text}{}", " ".repeat(width.saturating_sub(text.width())))
 }
 
-/// The name that machine output gives to a value of an enum without fields.
+/// The serialized name of a unit enum variant.
 pub fn variant_name(value: &impl Serialize) -> String {
     match serde_json::to_value(value) {
         Ok(serde_json::Value::String(name)) => name,

@@ -1,26 +1,26 @@
-//! Counts, sizes, durations and dates: parses them as people type them, and formats them for people to read.
+//! Parses and formats counts, sizes, durations and timestamps.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use shared::quantity;
 
-/// A duration as people type it ([`quantity`]), and longer than nothing.
+/// Parses a nonzero duration in the syntax of [`quantity`].
 pub fn duration(text: &str) -> Result<Duration, String> {
     let duration = quantity::duration(text).map_err(|error| error.to_string())?;
     if duration.is_zero() { Err("must be greater than zero".to_owned()) } else { Ok(duration) }
 }
 
-/// The same, or `none`, which is no time at all.
+/// Like [`duration`], but also parses `none` as zero.
 pub fn duration_or_none(text: &str) -> Result<Duration, String> {
     if text == "none" { Ok(Duration::ZERO) } else { duration(text) }
 }
 
-/// A number of bytes as people type it ([`quantity`]).
+/// Parses a size in bytes in the syntax of [`quantity`].
 pub fn size(text: &str) -> Result<u64, String> {
     quantity::size(text).map_err(|error| error.to_string())
 }
 
-/// A number of bytes for people.
+/// Formats a size in binary units, such as `1.5KiB`.
 pub fn bytes_for_people(bytes: u64) -> String {
     const UNITS: [(&str, u64); 4] = [("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
     let unit = UNITS.into_iter().find(|(_, unit)| bytes >= *unit);
@@ -33,13 +33,13 @@ pub fn bytes_for_people(bytes: u64) -> String {
     }
 }
 
-/// When a value hides, for programs: many of them keep no number exactly that is larger than 2^53-1, and nobody lives to see that
-/// moment.
+/// An expiry for machine output. Many JSON parsers round integers above 2^53-1, and such a time is
+/// effectively never, so it becomes `None`.
 pub fn until(expires_ms: Option<u64>) -> Option<u64> {
     expires_ms.filter(|expires_ms| *expires_ms < 1 << 53)
 }
 
-/// Milliseconds for people, in whole units of the two largest.
+/// Formats milliseconds in the two largest whole units, such as `1h30m`.
 pub fn duration_for_people(ms: u64) -> String {
     let seconds = ms / 1000;
     let (days, hours, minutes) = (seconds / 86_400, seconds / 3600 % 24, seconds / 60 % 60);
@@ -56,28 +56,28 @@ pub fn setting_for_people(ms: u64) -> String {
     if ms.is_multiple_of(1000) { duration_for_people(ms) } else { format!("{ms}ms") }
 }
 
-/// Thousandths of a whole, for people.
+/// Formats thousandths as a percentage.
 pub fn percent(permille: u64) -> String {
     format!("{}.{}%", permille / 10, permille % 10)
 }
 
-/// So many of them: `1 partition`, `2 partitions`.
+/// Formats a count with its noun: `1 partition`, `2 partitions`.
 pub fn count(number: u64, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
-/// A moment for people and machines alike: RFC 3339, in UTC, to the second.
+/// Formats Unix milliseconds as RFC 3339 in UTC, truncated to seconds.
 pub fn moment(ms: u64) -> String {
     let known = i64::try_from(ms / 1000).ok().and_then(|second| jiff::Timestamp::from_second(second).ok());
     known.map_or_else(|| format!("{ms} ms after 1970"), |timestamp| timestamp.to_string())
 }
 
-/// This moment, by the clock of this machine, in the same form.
+/// The current time in RFC 3339 format.
 pub fn now() -> String {
     moment(now_ms())
 }
 
-/// This moment, by the clock of this machine, in milliseconds since 1970.
+/// The current time in Unix milliseconds.
 pub fn now_ms() -> u64 {
     in_ms(SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default())
 }
@@ -96,7 +96,7 @@ pub fn micros_for_people(us: u64) -> String {
     }
 }
 
-/// The same with one decimal, for the axis of a chart.
+/// Like [`micros_for_people`] with one decimal, for the axis of a chart.
 pub fn micros_short(us: u32) -> String {
     match us {
         0..1_000 => format!("{us}us"),
@@ -105,7 +105,7 @@ pub fn micros_short(us: u32) -> String {
     }
 }
 
-/// Microseconds as milliseconds, cut after two decimals; a dash if unknown.
+/// Microseconds as milliseconds, truncated to two decimals; a dash if unknown.
 pub fn millis_truncated(us: Option<u32>) -> String {
     us.map_or_else(|| "-".to_owned(), |us| format!("{}.{:02}ms", us / 1000, us % 1000 / 10))
 }
@@ -116,7 +116,7 @@ pub fn millis_rounded(us: Option<u64>) -> String {
     us.map_or_else(|| "-".to_owned(), |us| format!("{:.2}ms", us as f64 / 1000.0))
 }
 
-/// A moment in milliseconds since 1970: a duration before now, or as RFC 3339 writes it.
+/// Parses an RFC 3339 timestamp, or a duration before now, into Unix milliseconds.
 pub fn since(text: &str) -> Result<u64, String> {
     if let Ok(before) = duration(text) {
         return Ok(now_ms().saturating_sub(in_ms(before)));

@@ -1,4 +1,4 @@
-//! The trait that each subcommand (verb) implements. Its parser, help, man page and completions derive from it.
+//! The trait that each subcommand implements. Its parser, help, man page and completions derive from it.
 
 use std::pin::Pin;
 
@@ -9,46 +9,44 @@ use crate::exit::Exit;
 use crate::output::{Heading, Item};
 use crate::problem::Stop;
 
-/// One command. The fields of the type are its arguments, and the doc comments are its help.
+/// A subcommand. The type's fields are its arguments, and their doc comments are its help.
 pub(crate) trait Verb: Args + 'static {
-    /// What it does to the cluster.
     const EFFECT: Effect;
 
-    /// Whether it has work for more than one thread.
+    /// Whether to use a multi-threaded runtime.
     const IS_PARALLEL: bool = false;
 
-    /// Command lines for its help and its manual page. `tests/commands/examples.rs` runs them.
+    /// Example command lines for the help and man page. `tests/commands/examples.rs` runs them.
     const EXAMPLES: &[&str];
 
-    /// Whether these arguments keep it from changing anything. `--dry-run` always does.
+    /// Whether these arguments make the command read-only. `--dry-run` always does.
     fn is_read_only(&self) -> bool {
         false
     }
 
-    /// The entry of `shapes.json` that lists its output fields, if that is not the verb's own name.
+    /// The entry of `shapes.json` that lists the output fields, if it differs from the subcommand's name.
     fn shape(&self) -> Option<&'static str> {
         None
     }
 
-    /// Runs it once.
     async fn run(&self, app: &mut App) -> Result<Exit, Stop>;
 }
 
 /// The headings of a row type: [`Item::headings`].
 pub(crate) type Headings = fn(bool) -> Vec<Heading>;
 
-/// What a verb does to the cluster.
+/// A subcommand's effect on the cluster.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Effect {
-    /// It changes nothing.
+    /// Changes nothing.
     Reads,
-    /// It changes nothing, and `--watch` and `--until` repeat it.
+    /// Changes nothing, and supports `--watch` and `--until`.
     Monitors,
-    /// It changes only this tool's own files.
+    /// Changes only this tool's own files.
     Configures,
-    /// It makes a change, then prints such rows. `--columns` and `--sort-by` are checked before it runs.
+    /// Makes a change, then prints rows with these headings. `--columns` and `--sort-by` are checked first.
     Changes(Headings),
-    /// It makes many changes, and prints such a row after each. The same checks apply.
+    /// Makes many changes and prints a row after each. The options are checked as for `Changes`.
     Streams(Headings),
 }
 
@@ -64,7 +62,7 @@ impl Effect {
     }
 }
 
-/// A [`Verb`] with its arguments, without its type.
+/// A type-erased [`Verb`].
 pub(crate) trait AnyVerb {
     fn is_parallel(&self) -> bool;
     fn is_read_only(&self) -> bool;
@@ -96,7 +94,7 @@ pub(crate) struct Entry {
     pub(crate) kind: EntryKind,
 }
 
-/// A leaf of the tree, or a branch.
+/// A subcommand, or a group of them.
 pub(crate) enum EntryKind {
     Verb {
         effect: Effect,
@@ -110,7 +108,7 @@ pub(crate) enum EntryKind {
     },
 }
 
-/// The entry for a verb.
+/// The entry for a subcommand.
 pub(crate) const fn verb<V: Verb>(name: &'static str) -> Entry {
     let kind = EntryKind::Verb {
         effect: V::EFFECT,
@@ -121,7 +119,7 @@ pub(crate) const fn verb<V: Verb>(name: &'static str) -> Entry {
     Entry { name, kind }
 }
 
-/// The entry for a group of verbs.
+/// The entry for a group of subcommands.
 pub(crate) const fn group(name: &'static str, about: &'static str, entries: &'static [Entry]) -> Entry {
     Entry { name, kind: EntryKind::Group { about, entries } }
 }

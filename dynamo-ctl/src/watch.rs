@@ -13,7 +13,7 @@ use crate::stdio;
 use crate::units::duration;
 use crate::verb::AnyVerb;
 
-/// Between two looks where nobody said anything.
+/// The default interval between iterations.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Options that repeat a command.
@@ -31,7 +31,7 @@ pub(crate) struct Watching {
 }
 
 impl Watching {
-    /// Whether one look is not enough.
+    /// Whether the command is to be repeated.
     pub(crate) fn is_wanted(&self) -> bool {
         self.watch.is_some() || self.until.is_some()
     }
@@ -50,7 +50,7 @@ async fn watch(watching: &Watching, verb: &dyn AnyVerb, app: &mut App) -> Result
     let wait_max = if condition.is_some() { app.take_timeout() } else { None };
     let interval = watching.watch.unwrap_or(POLL_INTERVAL);
     if watching.watch.is_some() && !app.output.is_terminal && app.output.format.is_none() {
-        // Tables one below the other are for nobody.
+        // A sequence of tables is hard to parse, so pipes default to JSON.
         app.output.format = Some(Format::Json);
     }
     let mut show = Show { is_shown: watching.watch.is_some(), looks: 0, notes: String::new(), interval };
@@ -76,7 +76,7 @@ async fn watch(watching: &Watching, verb: &dyn AnyVerb, app: &mut App) -> Result
         if holds == Some(true) {
             return Ok(Exit::Ok);
         }
-        // A look that was cut short says nothing against the one before it.
+        // If the deadline cut this iteration short, keep the previous result.
         if looked.is_some() {
             told = holds;
         }
@@ -87,7 +87,7 @@ async fn watch(watching: &Watching, verb: &dyn AnyVerb, app: &mut App) -> Result
     }
 }
 
-/// One look; `None`: the time to wait was over before it was.
+/// Runs the command once. Returns `None` if the deadline passes first.
 async fn look(verb: &dyn AnyVerb, app: &mut App, left: Option<Duration>) -> Option<Result<Exit, Stop>> {
     match left {
         None => Some(verb.run(app).await),
@@ -95,7 +95,7 @@ async fn look(verb: &dyn AnyVerb, app: &mut App, left: Option<Duration>) -> Opti
     }
 }
 
-/// Whether looking again is in vain, when it went wrong the first time.
+/// Whether an error in the first iteration makes retrying pointless.
 fn is_in_vain(problem: &Problem) -> bool {
     matches!(problem.exit, Exit::Usage | Exit::NotFound | Exit::NotAuthorised)
         || problem.code == "filter-failed"
@@ -116,12 +116,12 @@ fn did_not_come(condition: &str, holds: Option<bool>, looked: Option<Result<Exit
     }
 }
 
-/// How looks are shown.
+/// Displays the output of each iteration.
 struct Show {
-    /// Whether all of them are, or only the last.
+    /// Whether to display every iteration, or only the last.
     is_shown: bool,
     looks: u64,
-    /// What was last said beside the result.
+    /// The previous notes, so that identical ones are not repeated.
     notes: String,
     interval: Duration,
 }

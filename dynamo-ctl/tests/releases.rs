@@ -71,12 +71,12 @@ impl Releases {
         self.old.as_deref()
     }
 
-    /// `None`: the new programs.
+    /// `None` selects the new binaries.
     fn install(&self, programs: Option<&Path>) {
         self.lab.install(programs.or(self.new.as_deref()));
     }
 
-    /// Exchanges the program of a node, and waits as the manual says.
+    /// Restarts a node with another binary, and waits as the manual describes.
     fn exchange(&self, cluster: &mut Cluster, node: usize, programs: Option<&Path>) {
         self.install(None);
         self.lab.ctl(&["node", "drain", &format!("node-{node}"), "--timeout", OVER]).expect_code(0);
@@ -93,7 +93,7 @@ impl Releases {
         self.install(None);
     }
 
-    /// Clients of the earlier release at work, for so long.
+    /// Generates load for `duration` with the old release's client.
     fn load(&self, duration: &str) -> Child {
         self.install(self.old());
         let mut bench = self.lab.command("dynamo-ctl");
@@ -124,7 +124,8 @@ impl Releases {
         assert!(self.ctl("bucket list", 0).text().contains("default"));
     }
 
-    /// They work in every phase of an upgrade from 0.3, through the tools and nodes of both releases.
+    /// The features of 0.3 must work in every phase of an upgrade from it, through the tools and nodes of
+    /// both releases.
     fn check_features_of_0_3(&self, cluster: &Cluster, phase: &str) {
         for (tools, count) in [(self.old(), "1\n"), (None, "2\n")] {
             self.install(tools);
@@ -302,7 +303,7 @@ fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished
     } else {
         releases.check_conditional_writes_are_disabled(&cluster);
     }
-    // The load covers every exchange, however long they take, and runs long enough to count on a fast machine.
+    // The load spans all restarts, and runs long enough to be meaningful on a fast machine.
     await_until(LOAD_MIN, || load_began.elapsed() >= LOAD_MIN);
     lab.shell(&format!("kill -INT {}", load.id())).expect_code(0);
     let (done, failures) = failed(load);
@@ -331,7 +332,7 @@ fn a_cluster_is_upgraded_and_downgraded_under_load_until_the_upgrade_is_finished
         assert_eq!(replies, ["OK", "", "2"]);
     }
 
-    // An older program on this store refuses in words, and the node is there again as soon as the newer one is started.
+    // The old binary refuses the upgraded store with a clear error, and the new one still starts on it.
     cluster.terminate(2);
     releases.install(releases.old());
     let mut older = lab.command("dynamo-node");

@@ -16,31 +16,29 @@ use shared::id::Name;
 use crate::completion::Subject;
 use crate::text::variant_name;
 
-/// For so long nobody is asked again: long enough for the keys that are pressed on one line.
+/// How long an entry is used without querying the cluster: enough to type one command line.
 const FRESH: Duration = Duration::from_secs(5);
 
-/// For so long the names are better than none when nobody answers.
+/// How long a stale entry serves as a fallback when the cluster does not respond.
 const OLD: Duration = Duration::from_hours(1);
 
-/// Names by kind, each with what it is.
+/// Names and their descriptions, by kind.
 pub(super) type Names = BTreeMap<String, Vec<(String, String)>>;
 
-/// What was told of one subject through one profile.
+/// The cache entry for one profile and subject.
 pub(super) struct Cache {
     path: Option<PathBuf>,
     addresses: Vec<String>,
 }
 
-/// The file.
 #[derive(Serialize, Deserialize)]
 struct Kept {
-    /// Whom the profile began with: of another cluster under the same name, nothing is believed.
+    /// The profile's addresses. The entry is ignored if they change, since it may describe another cluster.
     addresses: Vec<String>,
     names: Names,
 }
 
 impl Cache {
-    /// The cache of a profile.
     pub(super) fn of(name: &Name, profile: &Profile, subject: Subject) -> Self {
         let folder = etcetera::choose_base_strategy().ok().map(|base| base.cache_dir());
         let file = format!("{name}-{}.json", variant_name(&subject));
@@ -48,26 +46,25 @@ impl Cache {
         Self { path, addresses: profile.addresses.clone() }
     }
 
-    /// What was told a moment ago.
+    /// The names, if they are recent enough to skip the query.
     pub(super) fn fresh(&self) -> Option<Names> {
         self.read(FRESH)
     }
 
-    /// What was told some time ago.
+    /// The names, if they are recent enough to serve as a fallback.
     pub(super) fn old(&self) -> Option<Names> {
         self.read(OLD)
     }
 
-    /// Keeps what was just told.
     pub(super) fn keep(&self, names: &Names) {
-        // The next key asks again where this does not succeed.
+        // On failure, the next completion queries the cluster again.
         let _ = self.write(names);
     }
 
     fn read(&self, age_max: Duration) -> Option<Names> {
         let path = self.path.as_ref()?;
         let written = fs::metadata(path).ok()?.modified().ok()?;
-        // What comes from the future is not believed either.
+        // A modification time in the future is a cache miss.
         let age = SystemTime::now().duration_since(written).ok()?;
         let kept: Kept = serde_json::from_slice(&fs::read(path).ok()?).ok()?;
         (age <= age_max && kept.addresses == self.addresses).then_some(kept.names)
@@ -78,7 +75,7 @@ impl Cache {
         let folder = path.parent()?;
         DirBuilder::new().recursive(true).mode(0o700).create(folder).ok()?;
         let kept = Kept { addresses: self.addresses.clone(), names: names.clone() };
-        // Two keys may be pressed in two terminals: each writes a file of its own, and the last name stands.
+        // Completions may run concurrently. Each writes its own temporary file, and the last rename wins.
         let beside = folder.join(format!(".{}.new", std::process::id()));
         fs::write(&beside, serde_json::to_vec(&kept).ok()?).ok()?;
         fs::rename(&beside, path).ok()

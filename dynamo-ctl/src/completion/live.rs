@@ -20,15 +20,16 @@ use crate::form::operation::OperationForm;
 use crate::lookup;
 use crate::text::{is_fit_for_a_terminal, variant_name};
 
-/// More than anybody chooses from.
+/// A longer list would be too long to choose from.
 const KEYS_MAX: u32 = 200;
 
-/// What there is of a subject; `None`: nobody said within this time.
+/// Fetches the names for `subject`. Returns `None` if no node responds in time.
 pub(super) fn ask(profile: &Profile, subject: Subject, within: Duration) -> Option<Names> {
     let credentials = profile.credentials(Plane::Look).ok()?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
     let asked = runtime.block_on(async {
-        // Whoever is silent must not take the answers of the others along.
+        // Requests time out before the overall deadline, so one unresponsive node does not discard the other
+        // responses.
         let settings = Settings { timeout: within * 4 / 5, ..Settings::default() };
         let answer = async {
             let observer = Observer::connect_with(&profile.addresses, &credentials, &settings).await.ok()?;
@@ -40,7 +41,7 @@ pub(super) fn ask(profile: &Profile, subject: Subject, within: Duration) -> Opti
         };
         tokio::time::timeout(within, answer).await.ok()?
     });
-    // Whoever is still being dialled is not waited for.
+    // Do not wait for pending connection attempts.
     runtime.shutdown_background();
     asked
 }
@@ -63,7 +64,7 @@ async fn replication(observer: &Observer) -> Option<ReplicationReport> {
     asked.join_next().await?.ok()?.ok()
 }
 
-/// What the first node answers that answers.
+/// Queries all addresses and returns the first successful response.
 async fn first(observer: &Observer, look: Look) -> Option<Seen> {
     let mut asked = JoinSet::new();
     for address in observer.addresses().to_vec() {
@@ -79,7 +80,7 @@ async fn first(observer: &Observer, look: Look) -> Option<Seen> {
 }
 
 fn names(view: &ClusterView, map: &ClusterMap, report: &ReplicationReport) -> Names {
-    // A member is meant by its name, also where another node waits under it.
+    // A member is completed by name, even if a pending node has the same name.
     let typed = |node: &NodeView| match node.status {
         Status::Waiting => lookup::to_type(&view.nodes, node),
         _ => node.name.to_string(),
@@ -127,7 +128,7 @@ fn node_in_words(node: &NodeView) -> String {
     format!("{standing}{liveness}, {}", node.address)
 }
 
-/// Keys that all the nodes of the profile know of together. Those that no shell could show are left out.
+/// The union of the keys reported by the profile's nodes, without unprintable ones.
 async fn keys(observer: &Observer, kind: Kind) -> Option<Names> {
     let look = match kind {
         Kind::Conflict => Look::Conflicts(ConflictsAsked { limit: KEYS_MAX, ..ConflictsAsked::all() }),

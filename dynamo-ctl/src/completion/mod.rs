@@ -23,11 +23,10 @@ use crate::command::explain;
 use crate::completion::cache::Cache;
 use crate::text::variant_name;
 
-/// How long the cluster may take. With the start of the program and of the shell's own subprocess, an answer is there
-/// within 150 ms.
+/// Keeps a completion within 150 ms, including the startup of this program and of the shell's subprocess.
 const PATIENCE: Duration = Duration::from_millis(100);
 
-/// What a value is the name of.
+/// The kind of name that an argument takes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 enum Kind {
@@ -41,16 +40,16 @@ enum Kind {
     Staged,
     Conflict,
     Quarantined,
-    /// Of an error, an exit, or a finding.
+    /// The code of an error, an exit status or a finding.
     Code,
-    /// Of a finding.
+    /// The code of a finding.
     Finding,
     Threshold,
     /// An output field of the command.
     Column,
 }
 
-/// What is asked for at once, and kept together.
+/// A group of names that are fetched and cached together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 enum Subject {
@@ -58,12 +57,12 @@ enum Subject {
     Cluster,
     /// Keys with siblings.
     Conflicts,
-    /// Keys that were set aside.
+    /// Quarantined keys.
     Quarantine,
 }
 
 impl Kind {
-    /// What the value of this argument is; `None`: nothing that is known anywhere.
+    /// The kind of an argument, or `None` if it has no dynamic candidates.
     fn of(wanted: &Wanted<'_>) -> Option<Self> {
         Some(match (wanted.path.as_slice(), wanted.argument, wanted.value) {
             (_, "profile", _) | (["profile", "show" | "use" | "remove"], _, "NAME") => Self::Profile,
@@ -103,19 +102,19 @@ impl Kind {
     }
 }
 
-/// Answers a shell, if it is one that has started the program with these arguments.
+/// Handles a shell's completion request. Returns `None` for any other command line.
 pub fn serve(arguments: &[OsString]) -> Option<ExitCode> {
     script::serve(arguments, cli::command, &mut |wanted| Some(known(wanted, Kind::of(wanted)?)))
 }
 
-/// What there is of a kind; nothing, where that cannot be found out.
+/// The candidates of a kind that are not on the command line yet. Empty on any error.
 fn known(wanted: &Wanted<'_>, kind: Kind) -> Vec<Candidate> {
     let mut words = own(wanted, kind).or_else(|| found(wanted, kind)).unwrap_or_default();
     words.retain(|candidate| !wanted.before.contains(&candidate.word.as_str()));
     words
 }
 
-/// What this program itself has names for.
+/// The candidates that are built into the program.
 fn own(wanted: &Wanted<'_>, kind: Kind) -> Option<Vec<Candidate>> {
     Some(match kind {
         Kind::Column => crate::change::fields_named(&wanted.path.join(" "))
@@ -176,7 +175,7 @@ mod tests {
 
     use super::*;
 
-    /// Which kinds are asked for at the end of this line.
+    /// The kinds requested when completing the end of `line`.
     fn kinds(line: &str) -> Vec<Kind> {
         let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
         let (begun, before) = words.split_last().unwrap();

@@ -10,14 +10,15 @@ use serde::de::DeserializeOwned;
 
 use crate::problem::Problem;
 
-/// What was saved there; `None`: nothing yet.
+/// Returns `None` if the file does not exist.
 pub fn load<T: DeserializeOwned>(path: &Path) -> Result<Option<T>, Problem> {
     let file = match File::open(path) {
         Ok(file) => file,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(Problem::file("read", path, &error)),
     };
-    // How long one is depends on how far it is. What is none is noticed at its beginning, and not read to its end.
+    // Checkpoints grow with progress, so there is no size limit. Streaming rejects an invalid file without
+    // reading all of it.
     let text = files::TextReader::new(file).map_err(|error| Problem::file("read", path, &error))?;
     serde_json::from_reader(BufReader::new(text)).map(Some).map_err(|error| {
         if error.is_io() {
@@ -29,7 +30,7 @@ pub fn load<T: DeserializeOwned>(path: &Path) -> Result<Option<T>, Problem> {
     })
 }
 
-/// Saves it in place of what was there.
+/// Replaces the checkpoint atomically.
 pub fn save<T: Serialize>(path: &Path, checkpoint: &T) -> Result<(), Problem> {
     replace(path, checkpoint).map_err(|error| Problem::file("write", path, &error))
 }
@@ -48,7 +49,7 @@ fn replace<T: Serialize>(path: &Path, checkpoint: &T) -> io::Result<()> {
         .and_then(|mut file| file.write_all(&text).and_then(|()| file.sync_all()))
         .and_then(|()| files::take_place(beside, path));
     if written.is_err() {
-        // The first failure is the one to report; what is left beside harms nobody.
+        // Report the original error. A leftover temporary file is harmless.
         let _ = fs::remove_file(beside);
     }
     written

@@ -8,7 +8,7 @@ use crate::progress::rate::Rate;
 use crate::progress::{Gauge, Progress};
 use crate::units::{bytes_for_people, count, duration_for_people, in_ms};
 
-/// How fast records and bytes flow.
+/// Measures throughput in records and bytes.
 #[derive(Debug, Default)]
 pub struct Meter {
     records: Rate,
@@ -16,44 +16,39 @@ pub struct Meter {
     parts: Rate,
 }
 
-/// How much has flowed.
+/// The totals transferred so far.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Level {
-    /// Records.
     pub records: u64,
-    /// Of those that did not arrive.
+    /// Records that failed.
     pub failed: u64,
-    /// Bytes.
     pub bytes: u64,
-    /// Of the whole: parts that are done, and all there are; `None`: nobody knows where the end is.
+    /// Completed and total units of work. `None` if the total is unknown.
     pub parts: Option<(u64, u64)>,
 }
 
-/// How far it is.
+/// A progress report.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Flow {
     #[serde(skip)]
     name: &'static str,
-    /// Records so far.
     pub records: u64,
-    /// Of those that did not arrive.
+    /// Records that failed.
     pub failed: u64,
-    /// Bytes so far.
     pub bytes: u64,
-    /// How fast; null: not known yet.
+    /// Null until there are enough samples.
     pub records_per_second: Option<u64>,
-    /// How fast; null: not known yet.
+    /// Null until there are enough samples.
     pub bytes_per_second: Option<u64>,
-    /// How far, in thousandths; null: nobody knows where the end is.
+    /// Null if the total is unknown.
     pub permille: Option<u64>,
-    /// How long it still takes at this pace; null: not known.
+    /// Estimated at the current rate. Null if unknown.
     pub time_left_ms: Option<u64>,
-    /// Whether nothing more will happen.
     pub is_over: bool,
 }
 
 impl Meter {
-    /// How far it is at that time, counted from the beginning.
+    /// Records a sample and returns the progress. `now` is the time since the start.
     pub fn read(&mut self, name: &'static str, now: Duration, level: Level, is_over: bool) -> Flow {
         let now_ms = in_ms(now);
         self.records.note(now_ms, level.records);

@@ -16,54 +16,49 @@ use crate::dump::sibling::{SiblingIn, SiblingOut, Spelled, Wanted};
 use crate::problem::SCHEMA;
 use crate::text::JsonBytes;
 
-/// What the lines of an export are called.
+/// The values of a line's `kind` field.
 const HEADER: &str = "export";
 const RECORD: &str = "record";
 const END: &str = "export-end";
 
-/// The first line: what this is an export of.
+/// The first line, which describes the scope of the export.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Header {
-    /// Which export; the same in every part of one that was resumed. 32 hexadecimal digits.
+    /// The export's id, as 32 hexadecimal digits. A resumed export keeps it.
     pub export: String,
     /// The cluster's name.
     pub cluster: String,
-    /// The buckets.
     pub buckets: Vec<Name>,
-    /// Only keys that begin so.
+    /// Only keys with this prefix are exported.
     pub prefix: JsonBytes,
-    /// Only these partitions; null: all.
+    /// Null means all partitions.
     pub partitions: Option<Vec<u32>>,
-    /// When it began.
+    /// The start time.
     pub began: String,
 }
 
-/// The last line: what was exported, and what was not.
+/// The last line, which counts exported and missing data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct End {
-    /// Keys.
+    /// The number of keys exported.
     pub records: u64,
-    /// Partitions that could not be listed, or not all of them.
+    /// Partitions that could not be listed completely.
     pub partitions_missing: u64,
     /// Keys that were listed and could not be read.
     pub keys_missing: u64,
 }
 
 impl End {
-    /// Whether that was all.
     pub fn is_whole(&self) -> bool {
         self.partitions_missing == 0 && self.keys_missing == 0
     }
 }
 
-/// A key with all of its siblings, as it is written.
+/// An exported key with all its siblings.
 #[derive(Debug, Serialize)]
 pub struct RecordOut {
-    /// The bucket.
     pub bucket: Name,
-    /// The key.
     pub key: JsonBytes,
-    /// Every one of them.
     pub siblings: Vec<SiblingOut>,
 }
 
@@ -75,49 +70,45 @@ struct Out<'a, T> {
     fields: &'a T,
 }
 
-/// The header as a line.
+/// Encodes the header as a line.
 pub fn header(header: &Header) -> Vec<u8> {
     written(HEADER, header)
 }
 
-/// The end as a line.
+/// Encodes the trailer as a line.
 pub fn end(end: &End) -> Vec<u8> {
     written(END, end)
 }
 
-/// A record as a line.
+/// Encodes a record as a line.
 pub fn record(record: &RecordOut) -> Vec<u8> {
     written(RECORD, record)
 }
 
 fn written<T: Serialize>(kind: &'static str, fields: &T) -> Vec<u8> {
-    // Numbers, strings and lists of them are all there is in it.
+    // Serializing numbers, strings and lists cannot fail.
     let mut line = serde_json::to_vec(&Out { schema: SCHEMA, kind, fields }).unwrap_or_default();
     line.push(b'\n');
     line
 }
 
-/// A line that was read.
+/// A parsed input line.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Line {
-    /// What follows.
     Header(Header),
-    /// A key.
     Record(Record),
-    /// That was all, or not.
     End(End),
-    /// Nothing.
+    /// An empty line or a comment.
     Blank,
 }
 
-/// A key with all that is to be there.
+/// A key to import, with all its siblings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Record {
-    /// The bucket; `None`: the line names none.
+    /// `None` if the line does not name a bucket.
     pub bucket: Option<Name>,
-    /// The key.
     pub key: Key,
-    /// At least one.
+    /// Never empty.
     pub siblings: Vec<Wanted>,
 }
 
@@ -190,7 +181,7 @@ fn wrong_type(line: &[u8]) -> Option<String> {
     })
 }
 
-/// A key with a value, as somebody has written them into a table; the expiry is in milliseconds since 1970.
+/// Builds a record from the cells of a table row. `expires_ms` is a Unix timestamp.
 pub fn plain(
     bucket: Option<&str>,
     key: &str,
@@ -219,7 +210,7 @@ pub fn plain(
     record.into_record()
 }
 
-/// Every error is in the one line there is. Whoever sends something else than JSON is told that before what a parser has missed.
+/// Formats a parse error without its line number, which is always 1. Syntax errors start with "invalid JSON".
 #[expect(clippy::needless_pass_by_value, reason = "for `map_err`")]
 fn told(error: serde_json::Error) -> String {
     let what = error.to_string().replace(" at line 1 column ", " at column ");
@@ -228,7 +219,7 @@ fn told(error: serde_json::Error) -> String {
 
 impl RecordIn {
     fn into_record(self) -> Result<Record, String> {
-        // What was exported is as it was.
+        // Exported records have a `kind`, and their expiry is taken as it is.
         if let (Some(moment), None) = (self.expires_ms, &self.kind) {
             in_milliseconds(moment)?;
         }
@@ -261,7 +252,7 @@ impl RecordIn {
     }
 }
 
-/// Refuses a moment that lies in this age in another unit only: the key would have expired long ago, or live for ever.
+/// Rejects a timestamp that is plausible only in another unit. The key would expire immediately or never.
 fn in_milliseconds(moment: u64) -> Result<(), String> {
     let unit = match moment {
         1_000_000_000..100_000_000_000 => "seconds",
@@ -427,7 +418,7 @@ mod tests {
         assert!(super::read(exported).is_ok(), "it lives that long");
     }
 
-    /// Each byte of a line changed to several others, and the line cut off at each: it is a line, or said not to be one.
+    /// Truncates and corrupts a line at every offset. Parsing must never panic.
     #[test]
     fn a_damaged_line_is_read_or_refused() {
         let line = br#"{"schema":1,"kind":"record","bucket":"default","key":{"utf8":"k"},"siblings":[{"value":{"base64":"AAE="}}]}"#;

@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use crate::units::size;
 
-/// What was missed is made up for, but no more than so much of it: a pause is no licence for a burst.
+/// The most unused time that carries over, so that a pause does not allow a large burst.
 const CREDIT_MAX: Duration = Duration::from_millis(100);
 
-/// A rate as people type it: `500`, `500/s`, `30/m`.
+/// Parses a rate such as `500`, `500/s` or `30/m`.
 pub fn rate(text: &str) -> Result<f64, String> {
     per_second(text, |number| number.parse::<f64>().map_err(|_| format!("`{number}` is not a number")))
 }
 
-/// A rate in bytes as people type it: `10MiB`, `10MiB/s`.
+/// Parses a byte rate such as `10MiB` or `10MiB/s`.
 pub fn rate_of_bytes(text: &str) -> Result<f64, String> {
     #[expect(clippy::cast_precision_loss, reason = "a rate is not exact")]
     per_second(text, |number| size(number).map(|bytes| bytes as f64))
@@ -30,27 +30,25 @@ fn per_second(text: &str, read: impl Fn(&str) -> Result<f64, String>) -> Result<
     if rate.is_finite() && rate > 0.0 { Ok(rate) } else { Err("must be greater than zero".to_owned()) }
 }
 
-/// Says when the next may go.
 #[derive(Debug, Clone)]
 pub struct Pace {
-    /// `None`: at once.
+    /// `None` means unlimited.
     per_second: Option<f64>,
-    /// When that is, counted from the beginning.
     next: Duration,
 }
 
 impl Pace {
-    /// So many a second; `None`: as many as there are.
+    /// A rate of `None` means unlimited.
     pub fn new(per_second: Option<f64>) -> Self {
         Self { per_second, next: Duration::ZERO }
     }
 
-    /// When the next may go, counted from the beginning.
+    /// When the next request may be sent, as time since the start.
     pub fn next(&self) -> Duration {
         self.next
     }
 
-    /// So many went at that time.
+    /// Consumes `many` units at time `now`.
     pub fn spend(&mut self, now: Duration, many: u64) {
         let Some(per_second) = self.per_second else { return };
         #[expect(clippy::cast_precision_loss, reason = "a rate is not exact")]
@@ -81,7 +79,7 @@ mod tests {
         assert_eq!(pace.next(), ms(100));
         pace.spend(ms(100), 5);
         assert_eq!(pace.next(), ms(600));
-        // A long pause earns the credit of a moment only.
+        // A long pause earns only `CREDIT_MAX`.
         pace.spend(ms(60_000), 1);
         assert_eq!(pace.next(), ms(60_000));
         let mut free = Pace::new(None);

@@ -8,12 +8,11 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "Vec<(u64, u64)>", into = "Vec<(u64, u64)>")]
 pub struct Ranges {
-    /// First to last. Invariant: no two of them touch.
+    /// Maps the first number of each range to its last. Invariant: no two ranges overlap or adjoin.
     spans: BTreeMap<u64, u64>,
 }
 
 impl Ranges {
-    /// Adds one.
     pub fn insert(&mut self, number: u64) {
         self.insert_span(number, number);
     }
@@ -34,12 +33,11 @@ impl Ranges {
         (end.saturating_add(1) >= first).then_some((*begin, *end))
     }
 
-    /// Whether it is in there.
     pub fn contains(&self, number: u64) -> bool {
         self.spans.range(..=number).next_back().is_some_and(|(_, last)| number <= *last)
     }
 
-    /// How many there are.
+    /// The number of integers in the set.
     pub fn count(&self) -> u64 {
         self.spans.iter().map(|(first, last)| last - first + 1).sum()
     }

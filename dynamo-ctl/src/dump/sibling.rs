@@ -13,21 +13,18 @@ use super::collection::{self, FieldOut, FieldsIn};
 use crate::text::JsonBytes;
 use crate::units::until;
 
-/// Two moments at which a value hides are the same if they are no further apart: clocks differ.
+/// Expiry times this close count as equal, to allow for clock skew.
 const EXPIRY_TOLERANCE_MS: u64 = 60_000;
 
-/// Bytes as they may stand in a line: `"text"`, `{"utf8": "text"}` or `{"base64": "dGV4dA=="}`.
+/// Bytes in the input: `"text"`, `{"utf8": "text"}` or `{"base64": "dGV4dA=="}`.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(untagged, expecting = "expected \"text\", {\"utf8\": \"text\"} or {\"base64\": \"dGV4dA==\"}")]
 pub enum Spelled {
-    /// Text, as people write it.
     Plain(String),
-    /// As programs write it.
     Bytes(JsonBytes),
 }
 
 impl Spelled {
-    /// The bytes.
     pub fn into_bytes(self) -> Result<Vec<u8>, String> {
         match self {
             Self::Plain(text) | Self::Bytes(JsonBytes::Utf8(text)) => Ok(text.into_bytes()),
@@ -38,7 +35,7 @@ impl Spelled {
     }
 }
 
-/// One version of a key, as it is written into a record.
+/// One version of a key in an exported record.
 #[derive(Debug, Serialize)]
 pub struct SiblingOut {
     /// Only for a set or a map. Releases before 0.3 reject these fields, and read a counter as a string.
@@ -60,13 +57,13 @@ pub struct SiblingOut {
 }
 
 impl SiblingOut {
-    /// As a get found it.
+    /// Converts a sibling returned by a get.
     pub fn new(sibling: &Sibling, map: &ClusterMap) -> Self {
         let writer = sibling.dot.node.filter(|_| DataType::of_sibling(sibling).is_none());
         Self { written_by: writer.map(|node| map.name_of(node)), ..Self::unsigned(sibling) }
     }
 
-    /// Without the node that wrote it, whose name may be forgotten while the value stays.
+    /// Omits the coordinator's name, which can become unknown while the value is unchanged.
     pub fn unsigned(sibling: &Sibling) -> Self {
         let data_type = DataType::of_sibling(sibling).filter(|held| held.is_collection());
         let held = Collection::of(sibling);
@@ -87,7 +84,7 @@ impl SiblingOut {
     }
 }
 
-/// One version of a key, as it is read out of a record.
+/// One version of a key in the input, before validation.
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SiblingIn {
@@ -104,21 +101,21 @@ pub struct SiblingIn {
     pub(super) _written_by: Option<String>,
 }
 
-/// What is to be there.
+/// A validated sibling to import.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Wanted {
-    /// The bytes; `None` for a collection, or if somebody deleted the key at the same time.
+    /// `None` for a collection or a tombstone.
     pub value: Option<Value>,
     /// A set or a map. It is the only version of its key.
     pub collection: Option<Collection>,
-    /// When it hides, in milliseconds since 1970.
+    /// The expiry as a Unix timestamp.
     pub expires_ms: Option<u64>,
     /// When it was first written, if the input says so.
     pub written_ms: Option<u64>,
 }
 
 impl SiblingIn {
-    /// What is to be there.
+    /// Validates the combination of fields.
     pub fn into_wanted(self) -> Result<Wanted, String> {
         let collection = collection::read(self.data_type.as_deref(), self.members, self.fields)?;
         let value = match (self.value, self.deleted) {
@@ -136,7 +133,7 @@ impl SiblingIn {
 }
 
 impl Wanted {
-    /// Whether this version is it.
+    /// Whether `found` has the same contents and expiry.
     pub fn is(&self, found: &Sibling) -> bool {
         let expires_with = match (until(self.expires_ms), until(found.expires_ms)) {
             (None, None) => true,
@@ -161,12 +158,11 @@ impl Wanted {
         self.is(found) && self.written_ms.is_some_and(|written_ms| found.wall_ms <= written_ms)
     }
 
-    /// Whether it would hide at once.
     pub fn has_expired(&self, now_ms: u64) -> bool {
         self.expires_ms.is_some_and(|expires_ms| expires_ms <= now_ms)
     }
 
-    /// How many bytes.
+    /// The size of the value or collection.
     pub fn bytes(&self) -> u64 {
         (self.value.as_ref().map_or(0, Value::len) + self.collection.as_ref().map_or(0, Collection::bytes))
             as u64

@@ -19,16 +19,18 @@ const SCALE_MAX: u16 = 16;
 /// The pages or batches in flight.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Window {
-    /// How many there are.
+    /// The number of concurrent requests.
     pub requests: usize,
-    /// The most keys in each.
+    /// The maximum number of keys per request.
     pub keys: u16,
 }
 
 impl Window {
-    /// At most `concurrency` keys in all. With a rate in keys a second, at most a tenth of a second's worth, and
-    /// what is in transit. `round_trip` is that between the zones. It is zero on a local network, and for writes,
-    /// which at a larger default could overload slow nodes.
+    /// Allows at most `concurrency` keys in flight. A `rate` in keys per second further limits them to 100 ms
+    /// worth, plus those in transit.
+    ///
+    /// `round_trip` is the round-trip time between zones. It is zero on a local network, and for writes,
+    /// where a larger default could overload slow nodes.
     pub fn new(concurrency: Option<u16>, rate: Option<f64>, round_trip: Duration) -> Self {
         // A page takes a round trip for hints and one for records.
         let seconds = 0.1 + 2.0 * round_trip.as_secs_f64();

@@ -15,15 +15,15 @@ use crate::units::{bytes_for_people, count, setting_for_people};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Source {
-    /// The bucket has it of its own.
+    /// Set on the bucket.
     Bucket,
-    /// The cluster's stands.
+    /// Inherited from the cluster.
     Cluster,
-    /// Nobody has said anything.
+    /// Not set anywhere.
     Default,
 }
 
-/// A bucket: what is in force, and where it comes from.
+/// A bucket's effective settings and their sources.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct BucketForm {
     pub bucket: String,
@@ -33,7 +33,7 @@ pub struct BucketForm {
     pub r_from: Source,
     pub w: u8,
     pub w_from: Source,
-    /// Whether every read quorum meets every write quorum: R+W>N.
+    /// Whether read and write quorums overlap: R+W>N.
     pub overlaps: bool,
     pub strict: bool,
     pub strict_from: Source,
@@ -42,7 +42,7 @@ pub struct BucketForm {
     pub conflict_policy: ConflictPolicy,
     pub value_bytes_max: u64,
     pub value_bytes_max_from: Source,
-    /// Null: values stay.
+    /// Null if values do not expire.
     pub time_to_live_ms: Option<u64>,
     pub time_to_live_from: Source,
     pub siblings_max: u32,
@@ -64,7 +64,7 @@ fn of<T>(own: Option<T>, otherwise: T, from: Source) -> (T, Source) {
 }
 
 impl BucketForm {
-    /// What is in force in a bucket of this cluster; without an id as long as it has none.
+    /// Resolves the bucket's effective settings. `id` is `None` if the bucket does not exist yet.
     pub fn new(id: Option<BucketId>, bucket: &Bucket, map: &ClusterMap) -> Self {
         let n = map.quorum.n();
         let (r, r_from) = of(bucket.r, map.quorum.r(), Source::Cluster);
@@ -141,19 +141,19 @@ impl BucketForm {
         limits.into_iter().flatten().reduce(|bytes, keys| format!("{bytes}, {keys}"))
     }
 
-    /// A figure of the usage, marked if it is an estimate.
+    /// Formats a usage figure, with `~` if it is an estimate.
     fn figure(&self, value: Option<impl std::fmt::Display>) -> Option<String> {
         value.map(|value| format!("{}{value}", if self.estimated == Some(true) { "~" } else { "" }))
     }
 
-    /// What whoever chose these settings should know; `None`: nothing.
+    /// A warning if read and write quorums do not overlap.
     pub fn warning(&self) -> Option<String> {
         (!self.overlaps).then(|| {
             format!("R={} + W={} <= N={}: a read may miss an acknowledged write", self.r, self.w, self.n)
         })
     }
 
-    /// Every setting by its name, for people, with where it comes from.
+    /// The name, formatted value and source of each setting.
     fn settings(&self) -> [(&'static str, String, Source); 8] {
         [
             ("r", self.r.to_string(), self.r_from),
@@ -171,7 +171,7 @@ impl BucketForm {
         ]
     }
 
-    /// One setting a line, below the bucket's name.
+    /// The bucket's name, then one setting per line.
     pub fn lines(&self) -> Vec<String> {
         let mut rows = self
             .settings()
@@ -193,7 +193,7 @@ impl BucketForm {
         lines
     }
 
-    /// The same, with what it was before where it was something else.
+    /// One setting per line, showing changes from `before` as `old -> new`.
     pub fn lines_since(&self, before: &Self) -> Vec<String> {
         let rows =
             before.settings().into_iter().zip(self.settings()).map(|((name, was, _), (_, is, from))| {

@@ -9,23 +9,22 @@ use shared::wire::replication::{PlanQuery, ReplicationReport};
 use crate::output::{Column, Item, cell, or_dash};
 use crate::units::moment;
 
-/// What is to become different.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Kind {
-    /// A waiting node becomes a member.
+    /// A pending node becomes a member.
     Join,
-    /// A living member hands over everything, and goes.
+    /// A live member hands off its data and leaves.
     Leave,
-    /// A waiting node takes the place of a lost member.
+    /// A pending node replaces a lost member.
     Replace,
-    /// A lost member is struck off.
+    /// A lost member is removed.
     Remove,
-    /// A member's share.
+    /// A member's weight changes.
     Weight,
-    /// A member's failure zone.
+    /// A member's zone changes.
     Zone,
-    /// The replication factor.
+    /// The replication factor changes.
     Replicas,
 }
 
@@ -33,21 +32,20 @@ pub enum Kind {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ChangeForm {
-    /// Which kind.
     pub change: Kind,
-    /// The member or waiting node that it is about; null for the replication factor.
+    /// The affected node. Null for a change of the replication factor.
     #[serde(default)]
     pub node: Option<Name>,
-    /// Of joins and weights.
+    /// Set for joins and weight changes.
     #[serde(default)]
     pub weight: Option<u32>,
-    /// Of joins, where it is not the node's own, and of zones.
+    /// Set for zone changes, and for joins that override the node's zone.
     #[serde(default)]
     pub zone: Option<Name>,
-    /// Of zones: whether no member is in it yet.
+    /// For zone changes, whether the zone has no members yet.
     #[serde(default)]
     pub is_new_zone: Option<bool>,
-    /// Of replacements: the waiting node.
+    /// For replacements, the pending node.
     #[serde(default)]
     pub by: Option<Name>,
     /// The new replication factor. Omitted for other kinds, because older tools reject unknown fields.
@@ -61,7 +59,7 @@ impl ChangeForm {
         Self { replicas: Some(n), ..Self::empty(Kind::Replicas) }
     }
 
-    /// Changes of members, then that of the replication factor.
+    /// The membership changes, followed by any change of the replication factor.
     pub fn all(changes: &[Change], replicas: Option<u8>) -> Vec<Self> {
         changes.iter().map(Self::from).chain(replicas.map(Self::replicas)).collect()
     }
@@ -94,7 +92,7 @@ impl From<&Change> for ChangeForm {
     }
 }
 
-/// The changes as nodes take them, or what is wrong with them.
+/// Validates the changes and converts them to a query.
 pub fn parse(forms: &[ChangeForm]) -> Result<PlanQuery, String> {
     let mut all = PlanQuery::default();
     for form in forms {
@@ -168,7 +166,7 @@ pub fn staged(view: &ClusterView, report: &ReplicationReport) -> Vec<StagedForm>
     all
 }
 
-/// The same, each in words.
+/// Describes each staged change.
 pub fn staged_in_words(view: &ClusterView, report: &ReplicationReport) -> Vec<String> {
     staged(view, report).iter().map(StagedForm::in_words).collect()
 }
@@ -176,21 +174,19 @@ pub fn staged_in_words(view: &ClusterView, report: &ReplicationReport) -> Vec<St
 /// A change that waits to be committed.
 #[derive(Debug, Clone, Serialize)]
 pub struct StagedForm {
-    /// What it is cleared by.
+    /// The number that `plan clear` takes.
     pub number: u64,
-    /// What it is.
     #[serde(flatten)]
     pub change: ChangeForm,
-    /// Who staged it, by the certificate.
+    /// The name in the certificate that staged the change.
     pub author: Option<String>,
     /// The serial number of that certificate.
     pub author_serial: Option<String>,
-    /// When.
+    /// When the change was staged.
     pub staged: Option<String>,
 }
 
 impl StagedForm {
-    /// The change, for people.
     pub fn in_words(&self) -> String {
         in_words(std::slice::from_ref(&self.change))
     }

@@ -8,30 +8,29 @@ use shared::wire::client::ClockEntry;
 
 use crate::units::moment;
 
-/// The last digits of an actor tell two starts of a node apart. The first ones identify the node.
+/// The last digits of an actor id distinguish incarnations of a node. The first ones identify the node.
 const START_DIGITS: usize = 4;
 
 /// The actor of all versions that consensus decided (rule P17). It belongs to no node.
 pub const CONSENSUS_ACTOR: u64 = 0xca5;
 
-/// An entry of a vector clock, or a dot: the count of what one start of a node has written.
+/// A vector clock entry or a dot: the write counter of one incarnation of a node.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct EntryForm {
-    /// Which start of a node.
+    /// Identifies the incarnation.
     pub actor: String,
-    /// The node, or `consensus`; null where nobody knows any more whose it was.
+    /// The node's name, or `consensus`. Null if the actor's node is unknown.
     pub node: Option<String>,
-    /// How many it had written.
     pub counter: u64,
-    /// When it wrote the last of them; null where that is not known.
+    /// The time of the last write. Null if unknown.
     pub written: Option<String>,
-    /// Whether another start of the same node stands beside it.
+    /// Whether the output also shows another incarnation of this node.
     #[serde(skip)]
     is_one_of_several_starts: bool,
 }
 
 impl EntryForm {
-    /// The entry, its node called by what this finds.
+    /// Converts an entry, resolving the node's name with `name_of`.
     pub fn new(entry: &ClockEntry, name_of: &dyn Fn(&ClockEntry) -> Option<String>) -> Self {
         Self {
             actor: format!("{:016x}", entry.actor),
@@ -42,17 +41,17 @@ impl EntryForm {
         }
     }
 
-    /// The entry, its node called as the map does.
+    /// Converts an entry, resolving the node's name in `map`.
     pub fn of(entry: &ClockEntry, map: &ClusterMap) -> Self {
         Self::new(entry, &|entry| entry.node.map(|node| map.name_of(node)))
     }
 
-    /// As the paper writes it: `(node-a, 3)`; `(node-a#5d3f, 3)` where another start of that node stands beside it.
+    /// The paper's notation, `(node-a, 3)`, or `(node-a#5d3f, 3)` if the incarnation is ambiguous.
     pub fn for_people(&self) -> String {
         format!("({}, {})", self.writer(), self.counter)
     }
 
-    /// The node, with its start where another one stands beside it.
+    /// The node's name, with a suffix if the incarnation is ambiguous.
     pub fn writer(&self) -> String {
         let node = self.node.as_deref().unwrap_or(&self.actor);
         match self.actor.get(self.actor.len().saturating_sub(START_DIGITS)..) {
@@ -62,7 +61,8 @@ impl EntryForm {
     }
 }
 
-/// Every start of a node counts from 1: where writes of several starts are shown together, each says of which it is.
+/// Marks the entries of nodes that appear with several incarnations. Each incarnation counts from 1, so they
+/// would look alike.
 pub fn tell_starts_apart<'a>(shown: impl Iterator<Item = &'a mut EntryForm>) {
     let shown: Vec<&mut EntryForm> = shown.collect();
     let mut starts = BTreeMap::<Option<String>, BTreeSet<String>>::new();
@@ -75,7 +75,7 @@ pub fn tell_starts_apart<'a>(shown: impl Iterator<Item = &'a mut EntryForm>) {
     }
 }
 
-/// As the paper writes it: `[(node-a, 3), (node-b, 1)]`.
+/// The paper's notation: `[(node-a, 3), (node-b, 1)]`.
 pub fn clock_for_people(clock: &[EntryForm]) -> String {
     let entries: Vec<String> = clock.iter().map(EntryForm::for_people).collect();
     format!("[{}]", entries.join(", "))

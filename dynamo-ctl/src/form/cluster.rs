@@ -14,7 +14,7 @@ pub struct SettingsForm {
     pub n: u8,
     pub r: u8,
     pub w: u8,
-    /// Whether every read quorum meets every write quorum: R+W>N.
+    /// Whether read and write quorums overlap: R+W>N.
     pub overlaps: bool,
     pub strict: bool,
     pub durability: Durability,
@@ -25,7 +25,6 @@ pub struct SettingsForm {
 }
 
 impl SettingsForm {
-    /// In a cluster with this N.
     pub fn new(n: u8, settings: ClusterSettings, background: Option<BackgroundSettings>) -> Self {
         let ClusterSettings { r, w, strict, durability, value_bytes_max, siblings_max } = settings;
         Self {
@@ -41,7 +40,7 @@ impl SettingsForm {
         }
     }
 
-    /// What whoever chose these should know; `None`: nothing.
+    /// A warning if read and write quorums do not overlap.
     pub fn warning(&self) -> Option<String> {
         (!self.overlaps).then(|| {
             format!("R={} + W={} <= N={}: a read may miss an acknowledged write", self.r, self.w, self.n)
@@ -67,7 +66,7 @@ impl SettingsForm {
         settings
     }
 
-    /// One setting a line, with what it was before where it was something else.
+    /// One setting per line, showing changes from `before` as `old -> new`.
     pub fn lines_since(&self, before: &Self) -> Vec<String> {
         let both = self.settings().into_iter().zip(before.settings());
         let rows: Vec<Vec<String>> =

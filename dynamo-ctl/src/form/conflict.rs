@@ -16,42 +16,41 @@ const KEY_SHOWN_MAX: usize = 60;
 /// A key that has siblings.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ConflictForm {
-    /// Its bucket; its id where it has no name any more.
+    /// The bucket's name, or its id if it was deleted.
     pub bucket: String,
-    /// Which.
     pub key: JsonBytes,
-    /// How many siblings it has, deletions included.
+    /// The number of siblings, including tombstones.
     pub siblings: u32,
-    /// How many of them are deletions.
+    /// The number of tombstones.
     pub deletions: u32,
-    /// How many bytes their values have together.
+    /// The total size of the values.
     pub value_bytes: u64,
-    /// Since when it has siblings.
+    /// When the conflict began.
     pub since: String,
-    /// The same in milliseconds since 1970.
+    /// `since` as a Unix timestamp.
     pub since_ms: u64,
-    /// When the newest was written.
+    /// When the newest sibling was written.
     pub newest: String,
-    /// The same in milliseconds since 1970.
+    /// `newest` as a Unix timestamp.
     pub newest_ms: u64,
-    /// Why, as far as the siblings tell.
+    /// The cause, inferred from the siblings.
     pub cause: Cause,
-    /// The nodes that know of it.
+    /// The nodes that report the conflict.
     pub nodes: Vec<String>,
     /// How many nodes own the key.
     pub owners: usize,
-    /// Whether those that know of it say the same of it.
+    /// Whether all their reports are identical.
     pub is_agreed: bool,
-    /// The key as it was asked to be written.
+    /// The key in the requested encoding.
     #[serde(skip)]
     pub written: Vec<u8>,
-    /// For how long it has had siblings.
+    /// The age of the conflict.
     #[serde(skip)]
     pub age_ms: u64,
 }
 
 impl ConflictForm {
-    /// What is known of it, by nodes in the order in which they were asked.
+    /// The node indices in `known` refer to `asked`, the nodes in query order.
     pub fn new(
         known: &KnownConflict,
         map: &ClusterMap,
@@ -83,12 +82,11 @@ impl ConflictForm {
     }
 }
 
-/// What a bucket is called, or its id where it is there no more.
+/// The bucket's name, or its id if it was deleted.
 pub fn bucket_for_people(map: &ClusterMap, bucket: BucketId) -> String {
     map.buckets.get(&bucket).map_or_else(|| bucket.to_string(), |known| known.name.to_string())
 }
 
-/// Why a key has siblings, in words.
 pub fn cause_for_people(cause: Cause) -> &'static str {
     match cause {
         Cause::TruncatedClock => "truncated clock",

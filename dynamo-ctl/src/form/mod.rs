@@ -1,4 +1,5 @@
-//! Output schemas shared by several commands. Fields may be added, but never change their meaning.
+//! Output schemas shared by several commands. A `*Form` type is the serialized form of a cluster object, and
+//! usually also a table row. Fields may be added, but never change their meaning.
 //!
 //! Ids are strings, timestamps are RFC 3339 strings, sizes and durations are integers, and nodes appear by
 //! name.

@@ -1,4 +1,4 @@
-//! The output schema of a member, former member or waiting node.
+//! The output schema of a member, former member or pending node.
 
 use serde::Serialize;
 use shared::wire::cluster::{ClusterView, NodeView, Status};
@@ -14,13 +14,13 @@ use crate::units::{bytes_for_people, duration_for_people};
 pub struct NodeForm {
     pub name: String,
     pub id: String,
-    /// Null: it left.
+    /// Null if the node has left.
     pub address: Option<String>,
-    /// Null: it left.
+    /// Null if the node has left.
     pub zone: Option<String>,
     pub weight: u32,
     pub status: Status,
-    /// Null: one that nobody looks after.
+    /// Null if the failure detector does not track the node.
     pub liveness: Option<Liveness>,
     pub since_ms: u64,
     pub replicas: u32,
@@ -28,19 +28,17 @@ pub struct NodeForm {
     pub ideal_millireplicas: u64,
     pub state_version: Option<u64>,
     pub boot: Option<u64>,
-    /// Whether it leaves its work to others.
     pub draining: bool,
     pub stored_bytes: Option<u64>,
     pub disk_free_bytes: Option<u64>,
-    /// The changes of it that wait to be committed.
+    /// The staged changes that affect this node.
     pub staged: Vec<String>,
-    /// What says that it is this one: its name, or its id where others have the name too.
+    /// The node's name, or its id if the name is ambiguous.
     #[serde(skip)]
     pub typed: String,
 }
 
 impl NodeForm {
-    /// The node, and what the view has staged for it.
     pub fn new(node: &NodeView, view: &ClusterView) -> Self {
         let staged = view.staged.iter().filter(|staged| lookup::is_about(&staged.change, node));
         let is_known = node.status != Status::Left;
@@ -51,7 +49,7 @@ impl NodeForm {
             zone: is_known.then(|| node.zone.to_string()),
             weight: node.weight,
             status: node.status,
-            // Who answers is up, whatever it says of others.
+            // The responding member reports no liveness for itself, but is evidently up.
             liveness: node.liveness.or_else(|| is_member(node.status).then_some(Liveness::Up)),
             since_ms: node.since_ms,
             replicas: node.replicas,
@@ -67,7 +65,7 @@ impl NodeForm {
         }
     }
 
-    /// How the answering member sees it, with for how long where it is not as it should be.
+    /// The node's liveness according to the responding member, with the duration if it is suspect or down.
     pub fn seen(&self) -> Cell {
         let since = duration_for_people(self.since_ms);
         match self.liveness {
@@ -79,7 +77,7 @@ impl NodeForm {
         }
     }
 
-    /// The share that its weight gives it, in replicas.
+    /// The ideal number of replicas for the node's weight.
     pub fn ideal(&self) -> String {
         format!("{}.{}", self.ideal_millireplicas / 1000, self.ideal_millireplicas % 1000 / 100)
     }

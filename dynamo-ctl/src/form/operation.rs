@@ -12,7 +12,7 @@ use crate::output::{Column, Item, cell, or_dash};
 use crate::text::variant_name;
 use crate::units::{count, duration_for_people, moment, percent};
 
-/// An operation, as one member tells it.
+/// An operation, as reported by one member.
 #[derive(Debug, Clone, Serialize)]
 pub struct OperationForm {
     pub operation: String,
@@ -37,7 +37,7 @@ pub struct OperationForm {
 }
 
 impl OperationForm {
-    /// The operation, with the names that the view has for nodes.
+    /// Converts an operation, resolving node names in `view`.
     pub fn new(operation: &Operation, view: &ClusterView) -> Self {
         Self {
             operation: operation.id.to_string(),
@@ -67,7 +67,7 @@ impl OperationForm {
         self
     }
 
-    /// For people, line by line.
+    /// A human-readable description.
     pub fn lines(&self) -> Vec<String> {
         let mut lines = vec![
             format!(
@@ -98,7 +98,7 @@ impl OperationForm {
         lines
     }
 
-    /// The same in one line.
+    /// A one-line summary.
     pub fn line(&self) -> String {
         let stalled = self.stalled.as_ref().map_or_else(String::new, |reason| format!("  stalled: {reason}"));
         format!(

@@ -13,38 +13,38 @@ use crate::output::{Column, Document, Item, cell, or_dash};
 use crate::problem::SCHEMA;
 use crate::units::{bytes_for_people, percent};
 
-/// What the JSON calls a plan.
+/// The `kind` of a plan in JSON.
 pub const KIND: &str = "plan";
 
-/// What committing would do. Of a file that somebody wrote by hand only cluster, base and changes need be there.
+/// The effects of committing a plan. A hand-written file needs only `cluster`, `base_ring_version` and
+/// `changes`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlanForm {
-    /// Names base, changes and result.
+    /// The plan id, which covers the base ring, the changes and the result.
     #[serde(default)]
     pub plan: Option<String>,
-    /// The id of the cluster that it is for.
+    /// The cluster id.
     pub cluster: String,
-    /// The version of the ring that it starts from.
+    /// The ring version that the plan starts from.
     pub base_ring_version: u64,
-    /// What it carries out, in order.
+    /// The changes, in order.
     pub changes: Vec<ChangeForm>,
-    /// Q; zero: not known.
+    /// Q, or 0 if unknown.
     #[serde(default)]
     pub partitions: u32,
-    /// N before the plan; zero: not known.
+    /// N before the plan, or 0 if unknown.
     #[serde(default)]
     pub n: u8,
     /// N, R and W after a change of the replication factor. Omitted without one, because older tools reject
     /// unknown fields.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quorum_after: Option<QuorumForm>,
-    /// How many replicas get a new place.
     #[serde(default)]
     pub replicas_moved: u32,
-    /// The fewest that any plan to these shares could move.
+    /// The minimum that any plan with the same resulting shares must move.
     #[serde(default)]
     pub replicas_moved_least: u32,
-    /// Bytes to copy, as far as is known.
+    /// The estimated bytes to copy.
     #[serde(default)]
     pub bytes: u64,
     /// The estimated time to copy the data. Null without a transfer limit, which scripts may rely on.
@@ -53,39 +53,37 @@ pub struct PlanForm {
     /// The estimate without a transfer limit. Not in the JSON, because older tools reject unknown fields.
     #[serde(skip)]
     pub unlimited_time_ms: Option<u64>,
-    /// The least live replicas that any partition has on the way.
+    /// The lowest number of live replicas that any partition has during the operation.
     #[serde(default)]
     pub live_replicas_least: u8,
-    /// Some partitions that come down to that.
+    /// Examples of partitions that reach that minimum.
     #[serde(default)]
     pub live_replicas_examples: Vec<u32>,
-    /// Partitions whose replicas lie in as many zones as there can be, before.
+    /// The partitions that span as many zones as possible, before the plan.
     #[serde(default)]
     pub zoned_before: u32,
-    /// The same, after.
+    /// Like `zoned_before`, after the plan.
     #[serde(default)]
     pub zoned_after: u32,
-    /// Largest load over its ideal, less one, before.
+    /// The highest ratio of a node's load to its ideal load, minus one, before the plan.
     #[serde(default)]
     pub skew_before_permille: u32,
-    /// The same, after.
+    /// Like `skew_before_permille`, after the plan.
     #[serde(default)]
     pub skew_after_permille: u32,
-    /// Who sends to whom.
+    /// The transfers, by source and target.
     #[serde(default)]
     pub pairs: Vec<PairForm>,
     /// Partitions whose replica list changes.
     #[serde(default)]
     pub moves: Vec<MoveForm>,
-    /// What stands in the way of a commit.
     #[serde(default)]
     pub blockers: Vec<BlockerForm>,
-    /// What an operator should know.
     #[serde(default)]
     pub warnings: Vec<String>,
 }
 
-/// What goes from one node to another.
+/// The data that one node sends to another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PairForm {
@@ -104,7 +102,7 @@ pub struct MoveForm {
     pub after: Vec<String>,
 }
 
-/// Something that stands in the way of a commit.
+/// A condition that blocks a commit.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BlockerForm {
@@ -115,7 +113,7 @@ pub struct BlockerForm {
     pub may_insist: bool,
 }
 
-/// One node's part in a plan.
+/// The effect of a plan on one node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ShareForm {
@@ -126,9 +124,9 @@ pub struct ShareForm {
     pub weight_after: u32,
     pub replicas_before: u32,
     pub replicas_after: u32,
-    /// Thousandths of all partitions, before; null: of a file that does not say how many there are.
+    /// The node's share of all partitions before the plan. Null if the partition count is unknown.
     pub owned_before_permille: Option<u64>,
-    /// The same, after.
+    /// Like `owned_before_permille`, after the plan.
     pub owned_after_permille: Option<u64>,
     pub replicas_in: u32,
     pub replicas_out: u32,
@@ -138,20 +136,19 @@ pub struct ShareForm {
     pub disk_free_bytes: Option<u64>,
 }
 
-/// A plan with all that belongs to it, as it stands in a file.
+/// The contents of a plan file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlanFile {
-    /// The version of this shape.
+    /// The schema version.
     pub schema: u32,
-    /// [`KIND`].
+    /// Always [`KIND`].
     pub kind: String,
-    /// The plan.
     #[serde(flatten)]
     pub plan: PlanForm,
     /// Every node that is a member before or after.
     #[serde(default)]
     pub items: Vec<ShareForm>,
-    /// What else stands there: nothing that a plan can do.
+    /// Unrecognised fields, collected so that they can be rejected.
     #[serde(flatten)]
     pub unknown: BTreeMap<String, serde_json::Value>,
 }
@@ -178,14 +175,14 @@ impl PlanFile {
         file
     }
 
-    /// The plan, of a cluster with so many partitions and so many replicas of each.
+    /// Converts a plan for a cluster with this partition count and replication factor.
     pub fn new(plan: &Plan, partitions: u32, n: u8) -> Self {
         let items = plan.shares.iter().map(|share| ShareForm::new(share, partitions)).collect();
         let plan = form(plan, partitions, n);
         Self { schema: SCHEMA, kind: KIND.to_owned(), plan, items, unknown: BTreeMap::new() }
     }
 
-    /// As a result: the same shape.
+    /// Converts to a document whose JSON matches the file format.
     pub fn into_document(self, lines: Vec<String>) -> Document<PlanForm, ShareForm> {
         Document { kind: KIND, head: self.plan, lines, items: self.items }
     }
@@ -267,7 +264,7 @@ impl ShareForm {
         }
     }
 
-    /// Whether what it takes in is more than what is free on its disk.
+    /// Whether the incoming data exceeds the node's free disk space.
     fn overflows(&self) -> bool {
         self.disk_free_bytes.is_some_and(|free| self.bytes_in > free)
     }

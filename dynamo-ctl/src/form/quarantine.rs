@@ -10,7 +10,7 @@ use crate::output::{Column, Item, cell};
 use crate::text::{JsonBytes, preview};
 use crate::units::{bytes_for_people, count, moment, until};
 
-/// A record that a node has set aside.
+/// A record that a node has quarantined.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct QuarantinedForm {
     pub node: String,
@@ -18,7 +18,7 @@ pub struct QuarantinedForm {
     pub key: JsonBytes,
     pub quarantined: String,
     pub bytes: u64,
-    /// Whether it cannot be read.
+    /// Whether the record is corrupt and cannot be decoded.
     pub damaged: bool,
     /// Empty for a set or a map.
     pub values: Vec<ValueForm>,
@@ -30,19 +30,18 @@ pub struct QuarantinedForm {
     preview: String,
 }
 
-/// One of its values.
+/// One value of a quarantined record.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ValueForm {
-    /// Null: a deletion.
+    /// Null for a tombstone.
     pub value: Option<JsonBytes>,
     /// When it was written.
     pub written: String,
-    /// When it hides, in milliseconds since 1970; null: never.
+    /// The expiry as a Unix timestamp. Null if the value does not expire.
     pub expires_ms: Option<u64>,
 }
 
 impl QuarantinedForm {
-    /// What that node has set aside.
     pub fn new(node: &str, record: &Quarantined, map: &ClusterMap) -> Self {
         let bucket = map.buckets.get(&record.bucket);
         let value = |one: &QuarantinedValue| ValueForm {

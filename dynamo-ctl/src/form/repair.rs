@@ -11,7 +11,7 @@ use crate::output::{Cell, Column, Item, cell};
 use crate::text::variant_name;
 use crate::units::{bytes_for_people, count, duration_for_people, moment, percent};
 
-/// What a task covers; null: everything.
+/// The scope of a task. A null field does not restrict it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ScopeForm {
     pub bucket: Option<String>,
@@ -20,7 +20,7 @@ pub struct ScopeForm {
 }
 
 impl ScopeForm {
-    /// The scope, with the names that the map has.
+    /// Converts a scope, resolving names in `map`.
     pub fn new(scope: &Scope, map: &ClusterMap) -> Self {
         Self {
             bucket: scope.bucket.map(|id| {
@@ -31,7 +31,7 @@ impl ScopeForm {
         }
     }
 
-    /// In words: `all data`, or `bucket carts, partition 7, with node-2`.
+    /// For example `all data`, or `bucket carts, partition 7, with node-2`.
     pub fn in_words(&self) -> String {
         let parts = [
             self.bucket.as_ref().map(|bucket| format!("bucket {bucket}")),
@@ -43,14 +43,14 @@ impl ScopeForm {
     }
 }
 
-/// A task of a node.
+/// A repair or verification task on one node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct TaskForm {
     pub task: TaskKind,
     #[serde(flatten)]
     pub scope: ScopeForm,
     pub started: String,
-    /// Null: it is under way.
+    /// Null while the task is running.
     pub ended: Option<String>,
     pub total: u32,
     pub done: u32,
@@ -63,7 +63,7 @@ pub struct TaskForm {
 }
 
 impl TaskForm {
-    /// The task, with the names that the map has.
+    /// Converts a task, resolving names in `map`.
     pub fn new(task: &Task, map: &ClusterMap) -> Self {
         Self {
             task: task.kind,
@@ -81,13 +81,13 @@ impl TaskForm {
         }
     }
 
-    /// How far it is, in thousandths.
+    /// The progress in thousandths.
     pub fn permille(&self) -> u64 {
         let of_nothing = if self.ended.is_some() { 1000 } else { 0 };
         (u64::from(self.done) * 1000).checked_div(self.total.into()).unwrap_or(of_nothing)
     }
 
-    /// In a cell of a table.
+    /// The task's state as a table cell.
     fn cell(&self) -> Cell {
         match (&self.ended, &self.stalled) {
             (None, Some(_)) => cell(format!("stalled at {}", percent(self.permille()))).warning(),
@@ -100,7 +100,7 @@ impl TaskForm {
         }
     }
 
-    /// What it found, in words.
+    /// Summarises the task's results.
     pub fn found(&self) -> String {
         let records = format!("{}, {}", count(self.records, "record"), bytes_for_people(self.bytes));
         match self.task {
@@ -124,12 +124,12 @@ impl TaskForm {
     }
 }
 
-/// The last scheduled comparison with a peer.
+/// The last scheduled anti-entropy round with a peer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct RoundForm {
     pub peer: String,
     pub partitions: u32,
-    /// Null: there was none yet.
+    /// Null before the first round has ended.
     pub ended_ms_ago: Option<u64>,
     pub differed: u32,
     pub records: u64,
@@ -162,7 +162,7 @@ impl RoundForm {
     }
 }
 
-/// A comparison that is under way.
+/// A running anti-entropy exchange.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ComparisonForm {
     pub peer: String,
@@ -200,7 +200,7 @@ impl ComparisonForm {
     }
 }
 
-/// What waits to be reaped, and who holds it up.
+/// The backlog of tombstone collection, and what blocks it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ReapingForm {
     pub waiting: u64,
@@ -208,16 +208,16 @@ pub struct ReapingForm {
     pub held_up: Vec<HeldUpForm>,
 }
 
-/// Who holds it up, and why.
+/// A reason why tombstone collection is blocked.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct HeldUpForm {
-    /// Null: it is not one node's.
+    /// Null if no single node is responsible.
     pub node: Option<String>,
     pub reason: String,
 }
 
 impl ReapingForm {
-    /// The same, with the names that the map has.
+    /// Converts the status, resolving node names in `map`.
     pub fn new(reaping: &Reaping, map: &ClusterMap) -> Self {
         let held_up = |held: &HeldUp| HeldUpForm {
             node: held.node.map(|node| map.name_of(node)),
@@ -232,7 +232,7 @@ impl ReapingForm {
 }
 
 impl HeldUpForm {
-    /// Who and why: `node-3: it is down`.
+    /// For example `node-3: it is down`.
     fn in_words(&self) -> String {
         match &self.node {
             Some(node) if !self.reason.contains(node.as_str()) => format!("{node}: {}", self.reason),
@@ -241,7 +241,7 @@ impl HeldUpForm {
     }
 }
 
-/// Who holds up reaping anywhere, and why, each once, with the age of the oldest that waits.
+/// One line for each distinct blocker of tombstone collection, with the age of the oldest affected tombstone.
 pub fn held_up<'a>(all: impl IntoIterator<Item = &'a ReapingForm>) -> Vec<String> {
     let mut known: Vec<(String, u64)> = Vec::new();
     for reaping in all {
@@ -260,7 +260,7 @@ pub fn held_up<'a>(all: impl IntoIterator<Item = &'a ReapingForm>) -> Vec<String
     known.into_iter().map(line).collect()
 }
 
-/// All that a node says of its repairs.
+/// A node's repair status.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct RepairForm {
     pub node: String,
@@ -274,7 +274,6 @@ pub struct RepairForm {
 }
 
 impl RepairForm {
-    /// What that node said.
     pub fn new(node: &NodeView, status: &RepairStatus, map: &ClusterMap) -> Self {
         Self {
             node: node.name.to_string(),
@@ -288,17 +287,17 @@ impl RepairForm {
         }
     }
 
-    /// Its tasks, for people, cell by cell.
+    /// A table row for each task.
     pub fn task_rows(&self) -> impl Iterator<Item = Vec<String>> {
         self.tasks.iter().map(|task| task.row(&self.node))
     }
 
-    /// Its comparisons under way, for people, cell by cell.
+    /// A table row for each running anti-entropy exchange.
     pub fn comparison_rows(&self) -> impl Iterator<Item = Vec<String>> {
         self.comparisons.iter().map(|comparison| comparison.row(&self.node))
     }
 
-    /// Its rounds, for people, cell by cell.
+    /// A table row for each peer's last round.
     pub fn round_rows(&self) -> impl Iterator<Item = Vec<String>> {
         self.rounds.iter().map(|round| round.row(&self.node))
     }

@@ -29,7 +29,7 @@ impl std::fmt::Display for QuorumForm {
     }
 }
 
-/// What the cluster's N, R and W alone do not say.
+/// Staged, running and incompletely cancelled changes of the replication factor.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ReplicationForm {
     /// The staged replication factor.
@@ -52,7 +52,7 @@ struct QuorumInUse {
 }
 
 impl ReplicationForm {
-    /// The view tells which operation is running.
+    /// `view` identifies the running operation.
     pub fn new(report: &ReplicationReport, view: &ClusterView) -> Self {
         let running = view.operations.iter().find(|operation| !operation.state.is_over());
         let forward = running.filter(|operation| operation.state == OperationState::Running);
@@ -75,7 +75,8 @@ impl ReplicationForm {
         !self.is_operation_running && self.others().next().is_some()
     }
 
-    /// For people. Empty unless the replication factor is changing or mixed, or a change is staged.
+    /// A human-readable description. Empty unless the replication factor is changing or mixed, or a change is
+    /// staged.
     pub fn lines(&self) -> Vec<String> {
         let n = self.n;
         let mut lines = Vec::new();

@@ -1,4 +1,4 @@
-//! A small cluster for tests: three members, a fourth node that waits, a plan to take it in, and the operation that does.
+//! Test data: three members, a pending fourth node, and the plan and operation that add it.
 
 use std::collections::BTreeMap;
 
@@ -61,7 +61,7 @@ fn node(number: u64, status: Status, liveness: Option<Liveness>) -> NodeView {
     }
 }
 
-/// What a member says of itself.
+/// A member's identity.
 pub(crate) fn whoami(number: u64) -> Whoami {
     let NodeView { node, name, address, zone, .. } = node(number, Status::Active, None);
     let Program { version, speaks } = Program::this();
@@ -79,7 +79,7 @@ pub(crate) fn whoami(number: u64) -> Whoami {
     }
 }
 
-/// Three members of eight partitions, and node-4, which waits and is staged to join.
+/// Three members with eight partitions, and the pending node-4, which is staged to join.
 pub(crate) fn view() -> ClusterView {
     ClusterView {
         cluster: ClusterId(7),
@@ -107,7 +107,7 @@ pub(crate) fn view() -> ClusterView {
     }
 }
 
-/// The same as clients know it, at rest.
+/// The client's map of the same cluster, with no partitions moving.
 pub(crate) fn map() -> ClusterMap {
     let view = view();
     let members = view.nodes.iter().filter(|node| node.status == Status::Active).map(|node| {
@@ -129,7 +129,8 @@ pub(crate) fn map() -> ClusterMap {
     }
 }
 
-/// What node-1 tells of its repairs: one was done, a verification is under way, and node-3 holds up reaping.
+/// The repair status of node-1: a finished repair, a running verification, and tombstone collection blocked
+/// by node-3.
 pub(crate) fn repair() -> RepairStatus {
     let task = |kind: TaskKind| Task {
         kind,
@@ -208,7 +209,7 @@ pub(crate) fn ring() -> RingView {
     RingView { ring_version: 3, partitions }
 }
 
-/// What node-4 tells of the partition that it takes in.
+/// The partition transfer that node-4 is receiving.
 pub(crate) fn transfer(bytes: u64) -> Transfer {
     Transfer {
         partition: PartitionId(1),

@@ -11,38 +11,36 @@ use crate::output::{Column, Item, cell, or_unknown};
 use crate::text::{JsonBytes, variant_name};
 use crate::units::{bytes_for_people, moment, until};
 
-/// Digits of a sibling's name.
+/// The length of a sibling's name, in hexadecimal digits.
 const NAME_DIGITS: usize = 6;
 
 /// One of the siblings of a key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct SiblingForm {
-    /// Its number, counted from 1, the oldest first.
+    /// The sibling's number, starting at 1 for the oldest.
     pub sibling: usize,
-    /// What `conflict resolve --keep` takes.
+    /// The name to pass to `conflict resolve --keep`.
     pub keep: String,
-    /// What was written; null: a deletion.
+    /// Null for a tombstone.
     pub value: Option<JsonBytes>,
-    /// Whether it is a deletion.
     pub deleted: bool,
-    /// How long the value is.
     pub value_bytes: usize,
-    /// The one write that made it.
+    /// Identifies the write that created the sibling.
     pub dot: EntryForm,
-    /// When.
+    /// The time of the write.
     pub written: String,
-    /// The same in milliseconds since 1970.
+    /// `written` as a Unix timestamp.
     pub written_ms: u64,
-    /// When it will hide, in milliseconds since 1970; null: never.
+    /// The expiry as a Unix timestamp. Null if the value does not expire.
     pub expires_ms: Option<u64>,
     /// The policy that it was written under.
     pub policy: ConflictPolicy,
-    /// How it came about: `blind`, `apart` and `truncated`.
+    /// The conditions of the write: `blind`, `apart` and `truncated`.
     #[serde(flatten)]
     pub circumstances: Circumstances,
-    /// The nodes that hold it; null: not known.
+    /// The nodes that hold the sibling. Null if unknown.
     pub nodes: Option<Vec<String>>,
-    /// What kind of bytes it is shown as.
+    /// The format used to display the value.
     #[serde(skip)]
     pub shown_as: String,
 }
@@ -67,7 +65,7 @@ impl SiblingForm {
         }
     }
 
-    /// All of them, counted from 1.
+    /// Converts all siblings of a key, numbering them from 1.
     pub fn all(siblings: &[Sibling], map: &ClusterMap) -> Vec<Self> {
         let named = (1..).zip(names(siblings)).zip(siblings);
         let mut forms: Vec<Self> =
@@ -76,7 +74,7 @@ impl SiblingForm {
         forms
     }
 
-    /// How it came about, in words.
+    /// Describes the conditions of the write.
     pub fn how(&self) -> String {
         let Circumstances { blind, apart, truncated } = self.circumstances;
         let words = [(truncated, "clock truncated"), (apart, "replicas unreachable"), (blind, "no context")];
@@ -85,8 +83,8 @@ impl SiblingForm {
     }
 }
 
-/// What each sibling of a key is called among these. When another comes, or one of them goes, all are called otherwise: who
-/// names one has seen the others that it is kept in place of.
+/// A short name for each sibling. All names change when any sibling is added or removed, so a valid name
+/// proves that the user has seen the siblings that `--keep` discards.
 pub fn names(siblings: &[Sibling]) -> Vec<String> {
     let dot = |sibling: &Sibling| (sibling.dot.actor, sibling.dot.counter);
     let mut all: Vec<(u64, u64)> = siblings.iter().map(dot).collect();

@@ -16,13 +16,13 @@ use crate::form::clock::{EntryForm, clock_for_people, tell_starts_apart};
 use crate::output::{Column, Item, Tone, cell};
 use crate::units::micros_for_people;
 
-/// Cells of a bar.
+/// The width of a bar, in characters.
 const BAR: u64 = 28;
 
 /// What the marks in a bar mean.
 pub const LEGEND: &str = "> request, = waiting, | response, x failure, Q quorum, + read repair or hint";
 
-/// One thing that happened. Fields that a step does not have are null.
+/// A trace event. Fields that do not apply to its step are null.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct EventForm {
     /// Microseconds since the coordinator began.
@@ -45,28 +45,27 @@ pub struct EventForm {
     bar: String,
     #[serde(skip)]
     time: String,
-    /// What the request is to this node.
     #[serde(skip)]
     part: Part,
 }
 
-/// What a request is to a node.
+/// A node's role in a request.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 enum Part {
-    /// A read.
+    /// A replica in a read.
     #[default]
     Read,
-    /// A read that it coordinates.
+    /// The coordinator of a read.
     OwnRead,
-    /// A write.
+    /// A replica in a write.
     Write,
-    /// A write that it coordinates.
+    /// The coordinator of a write.
     OwnWrite,
     /// A convergent update, whose quorums need not be majorities.
     Convergent,
 }
 
-/// Everything that happened, in order.
+/// The events of a get or put, in order.
 pub fn events(trace: &Trace, is_write: bool, map: &ClusterMap) -> Vec<EventForm> {
     waterfall(&trace.events, trace.coordinator, is_write, map)
 }
@@ -82,7 +81,7 @@ pub fn is_convergent(trace: &UpdateTrace) -> bool {
     }
 }
 
-/// The same for the phases of an update.
+/// The events of an update, in order and with their phases.
 pub fn rounds(trace: &UpdateTrace, is_convergent: bool, map: &ClusterMap) -> Vec<EventForm> {
     let convert = |event: &RoundEvent| {
         let step = match &event.step {
@@ -192,7 +191,6 @@ impl EventForm {
         form
     }
 
-    /// What happened, in words.
     fn what(&self) -> String {
         if let Some(phase) = self.phase {
             let what = match self.step {
@@ -263,7 +261,8 @@ impl EventForm {
     }
 }
 
-/// Where on the way from nothing to the end it happened, and since when the node was asked.
+/// Draws an event on a timeline from 0 to `end_us`. A response also shows the wait since `since_us`, when the
+/// request was sent.
 fn bar(event: &TraceEvent, since_us: Option<u64>, end_us: u64) -> String {
     let place =
         |at_us: u64| (u128::from(at_us) * u128::from(BAR - 1)).checked_div(u128::from(end_us)).unwrap_or(0);
@@ -326,7 +325,7 @@ pub(crate) mod tests {
         TraceStep::Answered { clock: dots.clone(), dots, same, counts, note: note.map(str::to_owned) }
     }
 
-    /// A read of a key that node-1 and node-2 hold, node-2 an older version of it; node-3 is down.
+    /// A read in which node-1 is current, node-2 is stale and node-3 is down.
     pub(crate) fn read() -> Trace {
         let asked = || TraceStep::Asked { stands_in_for: None };
         let events = vec![

@@ -14,35 +14,34 @@ use crate::units::{bytes_for_people, count};
 /// How a traced request ended.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Verdict {
-    /// Whether it was done.
     pub ok: bool,
-    /// Of a read: whether there is a value.
+    /// For a read, whether the key has a value.
     pub found: Option<bool>,
-    /// How many siblings the key has; deletions are some.
+    /// The number of siblings, including tombstones.
     pub siblings: Option<u32>,
-    /// Of a read: how many of them are deletions.
+    /// For a read, the number of tombstones.
     pub deletions: Option<u32>,
-    /// Of a read: how many bytes all values have together.
+    /// For a read, the total size of the values.
     pub value_bytes: Option<u64>,
-    /// How many replicas counted.
+    /// The replicas that counted towards the quorum.
     pub replicas: Option<u8>,
-    /// Of a write: how many of them were fallbacks that keep a hint.
+    /// For a write, how many of those were fallbacks that stored a hint.
     pub fallbacks: Option<u8>,
-    /// Of a write: what all of them reached.
+    /// For a write, the durability that all counted replicas reached.
     pub durability: Option<Durability>,
-    /// The failure's stable name.
+    /// The stable error code.
     pub code: Option<&'static str>,
-    /// What the failure says.
+    /// The error message.
     pub error: Option<String>,
-    /// Of a read that found a typed key: `counter`, `set`, `map`, or `string` if only its TTL merges.
+    /// For a read of a typed key: `counter`, `set`, `map`, or `string` if only its TTL merges.
     #[serde(rename = "type")]
     pub data_type: Option<&'static str>,
-    /// Of an update of a counter, set or map: whether it changed the key.
+    /// For an update of a counter, set or map, whether it changed the key.
     pub written: Option<bool>,
 }
 
 impl Verdict {
-    /// How this one ended.
+    /// The outcome of a get or put.
     pub fn of(trace: &Trace) -> Self {
         let nothing = Self { ok: trace.result.is_ok(), ..Self::default() };
         match &trace.result {
@@ -112,7 +111,7 @@ impl Verdict {
         Self { code: Some(code), error: Some(error), ..Self::default() }
     }
 
-    /// In one line.
+    /// A one-line summary.
     pub fn line(&self) -> String {
         if let Some(error) = &self.error {
             return format!("failed: {error}");

@@ -56,7 +56,7 @@ impl Members {
         }
     }
 
-    /// The same, for display; `None` until the upgrade to protocol 3 is finished.
+    /// Like [`Self::tuning`], for display. `None` until the upgrade to protocol 3 is finished.
     pub async fn tuning_if_supported(&self) -> Option<Tuning> {
         if self.supports_tuning() { self.tuning().await.ok() } else { None }
     }
@@ -78,7 +78,7 @@ impl Members {
         Activity::summarise(&statuses.collect::<Vec<_>>())
     }
 
-    /// The same, of one kind.
+    /// The background work of one kind.
     pub async fn activity(&self, kind: JobKind) -> Option<Activity> {
         self.activities().await.into_iter().find(|activity| activity.work == kind.code())
     }

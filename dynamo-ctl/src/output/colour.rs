@@ -15,7 +15,7 @@ pub enum Colour {
     Never,
 }
 
-/// The flag goes before the environment.
+/// The flag takes precedence over the environment.
 pub(super) fn is_coloured(
     colour: Colour,
     is_terminal: bool,

@@ -22,7 +22,7 @@ impl Heading {
 pub struct Column<T> {
     pub(super) heading: Heading,
     pub(super) cell: fn(&T) -> Cell,
-    /// `None`: it is in both tables.
+    /// `None` if the column is in both the narrow and the wide table.
     is_wide: Option<bool>,
 }
 
@@ -56,17 +56,13 @@ impl<T> Column<T> {
     }
 }
 
-/// How a cell is meant. Colour never says anything that the text does not.
+/// The colour of a cell. It must not carry information that the text lacks.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Tone {
-    /// As it is.
     #[default]
     Plain,
-    /// As it should be.
     Good,
-    /// Worth a look.
     Warning,
-    /// Not as it should be.
     Bad,
 }
 
@@ -74,9 +70,7 @@ pub enum Tone {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[must_use]
 pub struct Cell {
-    /// Its text.
     pub text: String,
-    /// Its colour.
     pub tone: Tone,
 }
 
@@ -96,7 +90,6 @@ pub fn or_unknown(value: Option<impl Display>) -> Cell {
 }
 
 impl Cell {
-    /// Sets the tone.
     pub fn toned(self, tone: Tone) -> Self {
         Self { tone, ..self }
     }

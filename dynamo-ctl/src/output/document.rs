@@ -11,7 +11,7 @@ use super::column::{Cell, Column, Heading};
 
 /// One row of a table. Its serialized fields are the machine output.
 pub trait Item: Serialize + Sized + 'static {
-    /// What the JSON calls one of them.
+    /// The `kind` of an item in JSON.
     const KIND: &str;
 
     /// The columns of the table, from left to right.
@@ -20,7 +20,7 @@ pub trait Item: Serialize + Sized + 'static {
     /// The headings that a narrow terminal may hide, least important first.
     const OPTIONAL: &[&str] = &[];
 
-    /// What `-o name` prints: the first column, unless the row says otherwise.
+    /// The text that `-o name` prints. Defaults to the first column.
     fn name(&self) -> String {
         Self::COLUMNS.first().map(|column| (column.cell)(self).text).unwrap_or_default()
     }
@@ -40,16 +40,15 @@ pub trait Item: Serialize + Sized + 'static {
     }
 }
 
-/// A result: what belongs to the whole, and items.
+/// A command's result: summary fields and a list of items.
 #[derive(Debug)]
 pub struct Document<H, T> {
-    /// What the JSON calls it.
+    /// The `kind` of the document in JSON.
     pub kind: &'static str,
-    /// The fields of the whole, for programs.
+    /// The summary fields of the machine output.
     pub head: H,
-    /// The same for people, above the table.
+    /// The human-readable summary, printed above the table.
     pub lines: Vec<String>,
-    /// The items.
     pub items: Vec<T>,
 }
 
@@ -71,7 +70,7 @@ impl<H: Serialize, T: Item> Document<H, T> {
     }
 }
 
-/// An item without rows of its own: the document is all in its head.
+/// The item type of a document that has only summary fields.
 #[derive(Debug, Serialize)]
 pub enum NoItem {}
 
@@ -80,7 +79,7 @@ impl Item for NoItem {
     const COLUMNS: &[Column<Self>] = &[];
 }
 
-/// A [`Document`] without its types.
+/// A type-erased [`Document`].
 pub(super) struct Erased<'a> {
     pub(super) kind: &'static str,
     pub(super) head: Value,
@@ -95,7 +94,7 @@ impl Erased<'_> {
     }
 }
 
-/// Items without their type. A row is converted only when it is asked for: there may be a million.
+/// Type-erased items. Rows are converted lazily, because there may be millions.
 pub(super) trait Rows {
     fn kind(&self) -> &'static str;
     fn count(&self) -> usize;

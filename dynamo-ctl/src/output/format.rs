@@ -20,12 +20,12 @@ pub enum Format {
 }
 
 impl Format {
-    /// Whether it is JSON of some kind.
+    /// Whether the format is JSON or JSON Lines.
     pub fn is_json(self) -> bool {
         matches!(self, Self::Json | Self::Jsonl)
     }
 
-    /// Whether it is for people, and may change.
+    /// Whether the format is a human-readable table, which may change between releases.
     pub fn is_table(self) -> bool {
         matches!(self, Self::Table | Self::Wide)
     }

@@ -2,26 +2,24 @@
 
 use serde_json::Value;
 
-/// What one look wrote.
+/// The captured output of one watch iteration.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Frame {
-    /// When it was begun.
     at: String,
-    /// Its result, in the format that was asked for.
+    /// Standard output, in the requested format.
     pub out: Vec<u8>,
-    /// Words beside the result.
+    /// Standard error.
     pub notes: String,
-    /// Its first result, as programs are given it; `None`: there was none.
+    /// The first document as JSON, if any was written.
     pub document: Option<Value>,
 }
 
 impl Frame {
-    /// An empty one, begun at this moment.
     pub(super) fn new(at: &str) -> Self {
         Self { at: at.to_owned(), ..Self::default() }
     }
 
-    /// When it was begun, in RFC 3339.
+    /// The start time, in RFC 3339 format.
     pub fn at(&self) -> &str {
         &self.at
     }
@@ -38,7 +36,7 @@ impl Frame {
         self.document.get_or_insert(document);
     }
 
-    /// Puts the moment into what is written of it.
+    /// Adds the start time to a JSON object as `at`.
     pub(super) fn stamp(&self, line: &mut Value) {
         if let Value::Object(fields) = line {
             fields.insert("at".to_owned(), self.at.clone().into());
@@ -46,20 +44,20 @@ impl Frame {
     }
 }
 
-/// How many rows the terminal has, where standard output is one.
+/// The terminal's height, if standard output is a terminal.
 pub(super) fn terminal_rows() -> Option<usize> {
     let size = rustix::termios::tcgetwinsize(std::io::stdout()).ok()?;
     (size.ws_row > 0).then_some(size.ws_row.into())
 }
 
-/// How many columns the terminal has, where standard output is one.
+/// The terminal's width, if standard output is a terminal.
 pub fn terminal_columns() -> Option<usize> {
     let size = rustix::termios::tcgetwinsize(std::io::stdout()).ok()?;
     (size.ws_col > 0).then_some(size.ws_col.into())
 }
 
-/// A screen with this text on it: what was there before is overwritten line by line, so that nothing flickers. Lines are cut at
-/// the right, and those that have no room below.
+/// Renders `text` with escape sequences that overwrite the screen line by line, to avoid flicker. Text beyond
+/// the right or bottom edge is clipped.
 pub(super) fn screen(text: &str, rows: Option<usize>, is_first: bool) -> String {
     const TO_THE_TOP: &str = "\u{1b}[H";
     const CLEAR: &str = "\u{1b}[2J";
@@ -69,7 +67,7 @@ pub(super) fn screen(text: &str, rows: Option<usize>, is_first: bool) -> String 
     let mut screen = String::from(if is_first { CLEAR } else { "" });
     screen.push_str(WITHOUT_WRAPPING.0);
     screen.push_str(TO_THE_TOP);
-    // The last row is the cursor's.
+    // Leave the last row for the cursor.
     let lines = text.lines().take(rows.map_or(usize::MAX, |rows| rows.saturating_sub(1)));
     for line in lines {
         screen.push_str(line);

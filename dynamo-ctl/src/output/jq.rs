@@ -14,13 +14,13 @@ use crate::problem::Problem;
 
 type Data = data::JustLut<Val>;
 
-/// What scripts use that were written for jq itself.
+/// Extra definitions for compatibility with scripts written for jq.
 const DEFINITIONS: &str = include_str!("jq/definitions.jq");
 
-/// So much of a reason is told from either end; between them may be the whole document.
+/// The characters kept at each end of an error message, which may quote the whole document.
 const REASON_END_MAX: usize = 200;
 
-/// A filter.
+/// A compiled jq filter.
 pub struct Filter {
     text: String,
     compiled: compile::Filter<Native<Data>>,
@@ -33,7 +33,7 @@ impl fmt::Debug for Filter {
 }
 
 impl Filter {
-    /// The filter that the text is. What is none is a wrong command line.
+    /// Compiles a filter. Invalid syntax is a usage error.
     pub fn new(text: &str) -> Result<Self, Problem> {
         let wrong = |why: String| {
             Problem::usage(format!("invalid filter `{text}`"))
@@ -55,12 +55,12 @@ impl Filter {
         Ok(Self { text: text.to_owned(), compiled })
     }
 
-    /// What it is, as it was typed.
+    /// The filter's source text.
     pub fn text(&self) -> &str {
         &self.text
     }
 
-    /// Everything that it makes of a value, one a line: strings as they are, all else as JSON.
+    /// Runs the filter and renders one result per line: strings raw, other values as JSON.
     pub(super) fn lines(&self, value: &Value) -> io::Result<String> {
         let mut lines = String::new();
         for made in self.run(value)? {
@@ -73,7 +73,7 @@ impl Filter {
         Ok(lines)
     }
 
-    /// Whether the last that it makes of a value is neither false nor null; nothing is not either.
+    /// Whether the filter's last result is neither false nor null. No result counts as false.
     pub fn holds(&self, value: &Value) -> io::Result<bool> {
         Ok(self.run(value)?.last().is_some_and(Val::as_bool))
     }
@@ -98,7 +98,7 @@ impl Filter {
             match next.map_err(jaq_core::Exn::get_err) {
                 Ok(next) => made.push(next),
                 Err(Ok(error)) => return Err(failed(error.to_string())),
-                // It asked to stop here.
+                // The filter halted.
                 Err(Err(_)) => break,
             }
         }
@@ -106,7 +106,7 @@ impl Filter {
     }
 }
 
-/// Its beginning and its end, if it is long.
+/// Elides the middle of a long message.
 fn shortened(reason: &str) -> String {
     let characters: Vec<char> = reason.chars().collect();
     match (characters.get(..REASON_END_MAX), characters.len().checked_sub(REASON_END_MAX)) {
@@ -118,13 +118,13 @@ fn shortened(reason: &str) -> String {
     }
 }
 
-/// Where the text stops to be a filter.
+/// Describes the first syntax error.
 fn not_read(text: &str, errors: &load::Errors<&str, ()>) -> String {
     let at = |rest: &str| {
         if rest.is_empty() {
             return "unexpected end of filter".to_owned();
         }
-        // Whatever is complained of is a part of the text.
+        // `rest` is a suffix of `text`.
         let place = text.len().saturating_sub(rest.len());
         format!("syntax error at `{}`", text.get(place..).unwrap_or(rest))
     };
@@ -144,7 +144,7 @@ fn not_read(text: &str, errors: &load::Errors<&str, ()>) -> String {
     .unwrap_or_else(|| "syntax error".to_owned())
 }
 
-/// Which name it uses that nobody has defined.
+/// Describes the first undefined name.
 fn not_known(errors: &compile::Errors<&str, ()>) -> String {
     let first = errors.iter().find_map(|(_, errors)| errors.first());
     match first {

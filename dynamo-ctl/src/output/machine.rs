@@ -13,7 +13,7 @@ use super::document::{Erased, Rows, fields_of};
 use super::shape::{Fields, Shape};
 use crate::problem::SCHEMA;
 
-/// Where the items of a document stand in its JSON.
+/// The JSON field that holds a document's items.
 const ITEMS: &str = "items";
 
 /// A JSON object with schema and kind before its own fields.
@@ -29,7 +29,7 @@ fn named(kind: &str, fields: Map<String, Value>) -> Map<String, Value> {
     object
 }
 
-/// The same with only those fields that are wanted, where some were chosen.
+/// Like [`object`], with only the fields that `--columns` selects.
 pub(super) fn chosen(kind: &str, item: Value, shape: &Shape) -> io::Result<Value> {
     let row = fields_of(item);
     let fields = shape.fields(&Fields::of(&row))?;
@@ -41,11 +41,11 @@ fn only(mut row: Map<String, Value>, fields: &[String]) -> Map<String, Value> {
     row
 }
 
-/// The items of a document as programs are shown them: in the order that is wanted, each with the fields that are wanted.
+/// A document's items, with `--sort-by` and `--columns` applied.
 struct Shaped<'a> {
     items: &'a dyn Rows,
     order: Vec<usize>,
-    /// `None`: all of them.
+    /// `None` selects all fields.
     fields: Option<Vec<String>>,
 }
 
@@ -82,10 +82,10 @@ impl Serialize for Shaped<'_> {
     }
 }
 
-/// One object with everything in it, whose items are made when they are written.
+/// A whole document as one JSON object, whose items are serialized lazily.
 struct Whole<'a> {
     fields: Map<String, Value>,
-    /// `None`: the document is all in its head.
+    /// `None` if the document is not a list.
     items: Option<Shaped<'a>>,
 }
 
@@ -114,7 +114,7 @@ impl Serialize for Whole<'_> {
     }
 }
 
-/// What belongs to the whole; where that is all there is, only the fields that are wanted.
+/// The summary fields. `--columns` applies to them only if the document is not a list.
 fn head(document: &Erased<'_>, shape: &Shape) -> io::Result<Map<String, Value>> {
     let head = fields_of(document.head.clone());
     if document.is_list() {
@@ -124,18 +124,18 @@ fn head(document: &Erased<'_>, shape: &Shape) -> io::Result<Map<String, Value>> 
     Ok(only(head, &fields))
 }
 
-/// One object with everything in it.
+/// The whole document as one JSON object.
 pub(super) fn whole(document: &Erased<'_>, shape: &Shape) -> io::Result<Value> {
     Ok(serde_json::to_value(Whole::new(document, shape)?)?)
 }
 
-/// Writes the same over several lines.
+/// Writes the whole document as pretty-printed JSON.
 pub(super) fn write_whole(document: &Erased<'_>, shape: &Shape, mut out: &mut dyn Write) -> io::Result<()> {
     serde_json::to_writer_pretty(&mut out, &Whole::new(document, shape)?)?;
     out.write_all(b"\n")
 }
 
-/// An object for the whole, unless nothing is to be said of it, and one for each item; `kind` tells them apart.
+/// Writes one object for the summary, if there is one, and one per item. Their `kind` distinguishes them.
 pub(super) fn each_line(
     document: &Erased<'_>,
     shape: &Shape,
@@ -157,7 +157,7 @@ pub(super) fn each_csv_line(
 ) -> io::Result<()> {
     let has_items = document.is_list();
     let of_the_whole = if has_items { None } else { Some(named(document.kind, head(document, shape)?)) };
-    // A document that is all in its head has no items, and nothing to choose from.
+    // A document that is not a list has no items, so selecting their columns cannot fail.
     let items = Shaped::new(document.items, shape)?;
     let rows = || {
         let of_items =
@@ -181,7 +181,7 @@ pub(super) fn each_csv_line(
         return Ok(());
     }
     let line = |fields: Vec<String>| match fields.as_slice() {
-        // An empty line is no row to most who read it.
+        // Most CSV readers skip empty lines.
         [only] if only.is_empty() => "\"\"\n".to_owned(),
         fields => fields.join(",") + "\n",
     };

@@ -34,13 +34,13 @@ pub struct Shape {
 /// What a name in `--columns` or `--sort-by` refers to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Selector {
-    /// The cell of this number, of the wide table.
+    /// A column index in the wide table.
     Cell(usize),
     /// A field of the machine output.
     Field(String),
 }
 
-/// What the fields of some rows are called.
+/// The union of the field names of some rows.
 #[derive(Debug, Default)]
 pub(super) struct Fields {
     names: BTreeSet<String>,
@@ -48,14 +48,13 @@ pub(super) struct Fields {
 }
 
 impl Fields {
-    /// Those of one row.
     pub(super) fn of(row: &Map<String, Value>) -> Self {
         let mut fields = Self::default();
         fields.note(row);
         fields
     }
 
-    /// One more row.
+    /// Adds a row's field names.
     pub(super) fn note(&mut self, row: &Map<String, Value>) {
         self.has_rows = true;
         for name in row.keys().filter(|name| !self.names.contains(*name)).cloned().collect::<Vec<_>>() {
@@ -63,23 +62,21 @@ impl Fields {
         }
     }
 
-    /// Whether there was any row.
     pub(super) fn has_rows(&self) -> bool {
         self.has_rows
     }
 }
 
-/// By what rows are ordered.
 #[derive(Debug, Clone, PartialEq)]
 enum Rank {
     Number(f64),
     Text(String),
-    /// Unknown: behind all else, whichever way round.
+    /// A missing value, which sorts last in both directions.
     Nothing,
 }
 
 impl Shape {
-    /// Whether every column that is named is one of these: headings of a table, or fields of what programs read.
+    /// Checks that every selected column is a table heading or a field of the machine output.
     pub fn check(&self, headings: &[Heading], fields: &[String], format: Format) -> Result<(), Problem> {
         let fields = fields.iter().cloned().collect();
         let shown = if format.is_table() { headings } else { &[] };
@@ -90,13 +87,13 @@ impl Shape {
         column(by.strip_prefix('-').unwrap_or(by), headings, &fields).map(|_| ())
     }
 
-    /// The columns of a table of these headings (of the wide one), and with these fields behind it.
+    /// Resolves `--columns` against the wide table's headings and the rows' fields.
     pub(super) fn columns(&self, headings: &[Heading], fields: &Fields) -> io::Result<Vec<Selector>> {
         let of = |name: &String| column(name, headings, &fields.names);
         self.columns.iter().map(of).collect::<Result<_, _>>().map_err(Problem::into_io)
     }
 
-    /// The fields that machine output shows of these rows; all of them, unless some were chosen.
+    /// Resolves `--columns` for machine output. Defaults to all fields.
     pub(super) fn fields(&self, fields: &Fields) -> io::Result<Vec<String>> {
         if self.columns.is_empty() || !fields.has_rows {
             return Ok(fields.names.iter().cloned().collect());
@@ -109,7 +106,7 @@ impl Shape {
         self.columns.iter().map(of).collect::<Result<_, _>>().map_err(Problem::into_io)
     }
 
-    /// The numbers of the rows, in the order of `--sort-by`.
+    /// The row indices in `--sort-by` order.
     pub(super) fn order(&self, rows: &dyn Rows) -> io::Result<Vec<usize>> {
         let count = rows.count();
         let mut order: Vec<usize> = (0..count).collect();
@@ -122,7 +119,7 @@ impl Shape {
         for number in 0..count {
             fields.note(&rows.fields(number)?);
         }
-        // A field knows what is a number; a cell only looks like one.
+        // Prefer a field, which is typed, to a cell, whose text has to be parsed.
         let column = match fields.names.iter().find(|field| is_same(name, field)) {
             Some(field) => Selector::Field(field.clone()),
             None => column(name, &rows.headings(true), &fields.names).map_err(Problem::into_io)?,
@@ -170,7 +167,7 @@ fn of_value(value: &Value) -> Rank {
     }
 }
 
-/// Sizes, durations and parts of a hundred are compared as what they are.
+/// Parses sizes, durations and percentages so that they sort numerically.
 fn of_cell(text: &str) -> Rank {
     let text = text.trim();
     if text.is_empty() || text == "-" {

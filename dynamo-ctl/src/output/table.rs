@@ -1,4 +1,4 @@
-//! Documents for people: lines, and a table below them.
+//! Renders documents as summary lines followed by a table.
 
 use std::io;
 
@@ -57,7 +57,7 @@ fn render(headings: Option<Vec<String>>, rows: &[Vec<Cell>], colour: bool) -> St
     table.trim_fmt()
 }
 
-/// The headings and the rows that were asked for, in order.
+/// The selected headings and the sorted rows.
 pub(super) fn rows(
     items: &dyn Rows,
     wide: bool,
@@ -113,7 +113,7 @@ fn styled(Cell { text, tone }: &Cell, colour: bool) -> comfy_table::Cell {
     }
 }
 
-/// What a table may hold: names come from elsewhere.
+/// Escapes untrusted text for a terminal.
 pub(super) fn safe(text: &str) -> String {
     let is_fit = is_fit_for_a_terminal(text.as_bytes());
     if is_fit { visible(text).into_owned() } else { text.escape_debug().to_string() }

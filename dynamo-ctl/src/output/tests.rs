@@ -1,4 +1,4 @@
-//! What each format makes of the same document.
+//! Tests of the output formats.
 
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::*;
 
-/// What was written to it.
+/// A writer that captures its output.
 #[derive(Clone, Default)]
 pub(crate) struct Page(Arc<Mutex<Vec<u8>>>);
 
@@ -27,7 +27,7 @@ impl Write for Page {
     }
 }
 
-/// An output that can be read, with what it writes to: out, and error.
+/// An `Output` with its captured standard output and standard error.
 pub(crate) fn captured(format: Option<Format>, is_terminal: bool) -> (Output, Page, Page) {
     let (out, err) = (Page::default(), Page::default());
     let output = Output {
@@ -116,7 +116,7 @@ fn programs_get_json_with_a_schema() {
     );
 }
 
-/// Notes at each write how many rows were made by then.
+/// Records, at each write, how many rows have been serialized.
 struct Watched {
     made: Arc<AtomicUsize>,
     seen: Arc<Mutex<Vec<usize>>>,
@@ -133,7 +133,7 @@ impl Write for Watched {
     }
 }
 
-/// Counts how often it is made into a row.
+/// Counts how often it is serialized.
 struct Counted(Arc<AtomicUsize>);
 
 impl Serialize for Counted {

@@ -6,7 +6,7 @@ use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use crate::progress::{Gauge, Progress};
 
-/// More bars than this are no help.
+/// Further parts are summarised in one line.
 const BARS_MAX: usize = 12;
 
 /// The bars that are on the screen. They stay there when this is dropped.
@@ -19,7 +19,6 @@ pub(super) struct Bars {
 }
 
 impl Bars {
-    /// On this screen.
     pub(super) fn on(screen: MultiProgress) -> Self {
         Self { screen, whole: None, parts: BTreeMap::new(), more: None, footer: Vec::new() }
     }
@@ -34,7 +33,7 @@ impl Bars {
         self.forget_all_but(shown);
         for part in shown {
             let bar_of_part = self.parts.entry(part.name.clone()).or_insert_with(|| {
-                // Above the line that tells of more, if there is one.
+                // Insert above the "and N more" line and the footer.
                 match self.more.as_ref().or(self.footer.first()) {
                     Some(more) => self.screen.insert_before(more, bar()),
                     None => self.screen.add(bar()),
@@ -55,14 +54,14 @@ impl Bars {
         self.footer.iter().zip(lines).for_each(|(line, text)| line.set_message(text));
     }
 
-    /// Does something while they are off the screen.
+    /// Hides the bars while a closure runs.
     pub(super) fn aside(&self, something: impl FnOnce()) {
         self.screen.suspend(something);
     }
 
-    /// Takes them away.
+    /// Removes the bars from the screen.
     pub(super) fn clear(self) {
-        // From the last to the first: each that goes has those that are left drawn anew.
+        // Clear from the bottom up, because each removal redraws the remaining bars.
         let parts = self.parts.values().rev();
         self.footer
             .iter()
@@ -71,7 +70,7 @@ impl Bars {
             .chain(parts)
             .chain(&self.whole)
             .for_each(ProgressBar::finish_and_clear);
-        // Where the terminal is gone, so are they.
+        // If the terminal is gone, there is nothing to clear.
         let _ = self.screen.clear();
     }
 
@@ -102,7 +101,8 @@ impl Bars {
 
 impl Drop for Bars {
     fn drop(&mut self) {
-        // Whoever was interrupted has a ^C below the bars, so that drawing them anew would draw beside them: they stay.
+        // Skip the final redraw. After Ctrl-C, the echoed ^C has moved the cursor, so the bars would be
+        // misplaced.
         self.screen.set_draw_target(ProgressDrawTarget::hidden());
     }
 }
@@ -126,7 +126,7 @@ fn plain() -> ProgressStyle {
 }
 
 fn style(template: &str) -> ProgressStyle {
-    // A template that cannot be read would be one of the above, which a test draws.
+    // The templates are the constants above, which a test covers.
     ProgressStyle::with_template(template).unwrap_or_else(|_| ProgressStyle::default_bar())
 }
 
@@ -142,7 +142,7 @@ mod tests {
     use crate::progress::report::PairReport;
     use crate::progress::tracker::Tracker;
 
-    /// A terminal that remembers everything that was ever written to it.
+    /// A fake terminal that records all output.
     #[derive(Debug, Clone, Default)]
     struct Paper(Arc<Mutex<String>>);
 

@@ -17,7 +17,7 @@ use serde::Serialize;
 use crate::output::Output;
 use crate::progress::bars::Bars;
 
-/// Between two plain lines or JSON objects.
+/// The interval between plain or JSON reports.
 const BETWEEN_LINES: Duration = Duration::from_secs(5);
 
 /// How progress is shown, on standard error.
@@ -36,43 +36,42 @@ pub enum Mode {
     None,
 }
 
-/// How far something is, in a way that can be shown.
+/// A progress report that can be displayed.
 pub trait Progress: Serialize {
-    /// What its parts are called.
+    /// The plural noun for the parts.
     const PARTS: &'static str = "parts";
 
-    /// Whether nothing more will happen.
     fn is_over(&self) -> bool;
 
-    /// For people, where there are no bars.
+    /// The report as plain text, used when there are no bars.
     fn lines(&self) -> Vec<String> {
         let Gauge { name, permille, text } = self.whole();
         let far = permille.map_or_else(String::new, |permille| format!("{}%  ", permille / 10));
         vec![format!("{name}  {far}{text}")]
     }
 
-    /// All of it.
+    /// The overall progress.
     fn whole(&self) -> Gauge;
 
-    /// Its parts that are under way.
+    /// The progress of each active part.
     fn parts(&self) -> Vec<Gauge> {
         Vec::new()
     }
 }
 
-/// What a bar shows.
+/// The contents of a progress bar.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Gauge {
-    /// Of what.
     pub name: String,
-    /// How far, in thousandths; `None`: nobody knows where the end is.
+    /// `None` if the total is unknown.
     pub permille: Option<u64>,
-    /// What stands beside it.
+    /// The text after the bar.
     pub text: String,
 }
 
 impl Mode {
-    /// The same for work that people put into scripts: off a terminal only what was asked for.
+    /// Disables automatic progress when standard error is not a terminal, for commands that often run in
+    /// scripts.
     #[must_use]
     pub fn quiet_off_a_terminal(self) -> Self {
         if self == Self::Auto && !io::stderr().is_terminal() { Self::None } else { self }
@@ -96,7 +95,7 @@ struct WithActivity<'a, P> {
     background: Option<[&'a Activity; 1]>,
 }
 
-/// Shows reports as they come.
+/// Displays successive progress reports.
 pub struct Display {
     mode: Mode,
     bars: Option<Bars>,
@@ -104,19 +103,18 @@ pub struct Display {
 }
 
 impl Display {
-    /// In this mode, beside this output.
     pub fn new(mode: Mode, output: &Output) -> Self {
         let is_json = output.format().is_json();
         let mode = mode.decided(io::stderr().is_terminal(), is_json);
         Self { mode, bars: (mode == Mode::Bar).then(|| Bars::on(MultiProgress::new())), told: None }
     }
 
-    /// Shows how far it is now. Lines are told only now and then, and at the end.
+    /// Displays a report. Plain and JSON output is throttled, except for the final report.
     pub fn show(&mut self, report: &impl Progress, output: &mut Output) -> io::Result<()> {
         self.show_with(report, None, output)
     }
 
-    /// The same, followed by the rate and the limit that the nodes report.
+    /// Like [`Self::show`], followed by the rate and limit that the nodes report.
     pub fn show_with(
         &mut self,
         report: &impl Progress,
@@ -144,7 +142,7 @@ impl Display {
         Ok(())
     }
 
-    /// Lines above the bars, where there are any.
+    /// Prints lines to standard error, above any bars.
     pub fn above(&self, output: &mut Output, lines: &[String]) {
         match &self.bars {
             Some(bars) => bars.aside(|| output.tell(lines)),
@@ -152,7 +150,7 @@ impl Display {
         }
     }
 
-    /// Takes the bars away, so that results can be written.
+    /// Removes the bars, so that results can be printed.
     pub fn clear(&mut self) {
         if let Some(bars) = self.bars.take() {
             bars.clear();

@@ -2,35 +2,35 @@
 
 use std::collections::VecDeque;
 
-/// Growth is measured over so long: shorter is nervous, longer is slow to see that something stands still.
+/// The averaging window. A shorter one is noisy, and a longer one is slow to show a stall.
 const WINDOW_MS: u64 = 15_000;
 
-/// Samples of a growing number.
+/// Recent samples of a counter.
 #[derive(Debug, Clone, Default)]
 pub struct Rate {
-    /// When and how much, the oldest first. Invariant: both only grow.
+    /// Time and value, oldest first. Invariant: neither decreases.
     samples: VecDeque<(u64, u64)>,
 }
 
 impl Rate {
-    /// At that time it is so much. What seems to have shrunk has not grown.
+    /// Records a sample. A decrease counts as no change.
     pub fn note(&mut self, now_ms: u64, value: u64) {
         let value = self.samples.back().map_or(value, |(_, before)| value.max(*before));
         self.samples.push_back((now_ms, value));
-        // One sample from before the window stays: growth is measured from there.
+        // Keep one sample from before the window as the baseline.
         while self.samples.get(1).is_some_and(|(then, _)| then + WINDOW_MS <= now_ms) {
             self.samples.pop_front();
         }
     }
 
-    /// By how much it grows in a second; `None`: that cannot be said of a single moment.
+    /// The rate, or `None` until the samples span some time.
     pub fn per_second(&self) -> Option<u64> {
         let ((first_ms, first), (last_ms, last)) = (self.samples.front()?, self.samples.back()?);
         let passed_ms = last_ms.checked_sub(*first_ms).filter(|passed| *passed > 0)?;
         Some(in_64_bits(u128::from(last - first) * 1000 / u128::from(passed_ms)))
     }
 
-    /// How long until it is so much; `None`: not at this pace.
+    /// The estimated time until the counter reaches `end`, or `None` if it is not growing.
     pub fn left_ms(&self, end: u64) -> Option<u64> {
         let ((first_ms, first), (last_ms, last)) = (self.samples.front()?, self.samples.back()?);
         let (grown, left) = (last - first, end.saturating_sub(*last));

@@ -7,65 +7,59 @@ use crate::progress::{Gauge, Progress};
 use crate::text::{aligned, variant_name};
 use crate::units::{bytes_for_people, count, duration_for_people, percent};
 
-/// Pairs of nodes that a plain report names.
+/// The most node pairs that a plain report lists.
 const PAIRS_TOLD_MAX: usize = 8;
 
-/// Parts of a whole, in which progress is measured.
+/// The fixed-point scale of progress: this many units make one partition.
 pub const WHOLE: u64 = 1_000_000;
 
-/// How far an operation is.
+/// The progress of an operation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Report {
-    /// Which.
+    /// The operation id.
     pub operation: String,
-    /// Where it stands.
     pub state: OperationState,
-    /// Whether nothing more will happen.
     pub is_over: bool,
-    /// Partitions that are to move.
+    /// The total number of partitions to move.
     pub partitions: u32,
-    /// Of those: new owners answer; while it is taken back: nothing is to be moved any more.
+    /// Partitions served by their new owners. During a cancellation, those with nothing left to move back.
     pub partitions_moved: u32,
-    /// Of those: being copied.
+    /// Partitions being copied.
     pub partitions_moving: u32,
-    /// Bytes copied, as far as this tool has seen.
+    /// Bytes copied in the transfers that this process has observed.
     pub bytes: u64,
-    /// How fast; null: not known yet.
+    /// Null until there are enough samples.
     pub bytes_per_second: Option<u64>,
-    /// How long it still takes at this pace; null: not known.
+    /// Estimated at the current rate. Null if unknown.
     pub time_left_ms: Option<u64>,
-    /// How far it is, in thousandths.
     pub permille: u64,
-    /// Why it does not move on, where that is known.
+    /// The reason for a stall, if known.
     pub stalled: Option<String>,
-    /// Who still has old copies to give up.
+    /// The nodes that still have old copies to delete.
     pub dropping: Vec<String>,
-    /// For how long nobody has answered.
+    /// How long no node has responded.
     pub silent_ms: Option<u64>,
     /// Each pair of nodes with something to copy.
     pub pairs: Vec<PairReport>,
 }
 
-/// How far one pair of nodes is.
+/// The progress of transfers between two nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct PairReport {
-    /// Whose copy is given up, or who is read from.
+    /// The node that gives up its replica, or else the node that is read from.
     pub source: String,
-    /// Who takes it in.
     pub target: String,
     /// Partitions to copy.
     pub partitions: u32,
-    /// Of those: copied.
     pub partitions_copied: u32,
-    /// Bytes copied, as far as this tool has seen.
+    /// Bytes copied in the transfers that this process has observed.
     pub bytes: u64,
-    /// How fast; null: not known yet.
+    /// Null until there are enough samples.
     pub bytes_per_second: Option<u64>,
-    /// How long it still takes at this pace; null: not known.
+    /// Estimated at the current rate. Null if unknown.
     pub time_left_ms: Option<u64>,
-    /// How far it is, in thousandths.
     pub permille: u64,
-    /// Why it does not move on, where that is known.
+    /// The reason for a stall, if known.
     pub stalled: Option<String>,
 }
 
@@ -93,7 +87,7 @@ impl Progress for Report {
 }
 
 impl Report {
-    /// For people: the operation, then the pairs that are under way.
+    /// A line for the operation, then one for each active pair.
     pub fn lines(&self) -> Vec<String> {
         let mut lines =
             vec![format!("operation {}  {}  {}", self.operation, percent(self.permille), self.text())];
@@ -110,7 +104,7 @@ impl Report {
         lines
     }
 
-    /// The operation in one line, without its name, beside its bar.
+    /// The text after the operation's bar.
     pub fn text(&self) -> String {
         let mut parts = vec![
             variant_name(&self.state),
@@ -132,7 +126,7 @@ impl PairReport {
         format!("{} -> {}", self.source, self.target)
     }
 
-    /// What stands beside its bar.
+    /// The text after the pair's bar.
     pub fn text(&self) -> String {
         let mut parts = vec![format!("{}/{}", self.partitions_copied, self.partitions)];
         parts.push(bytes_for_people(self.bytes));
@@ -146,7 +140,7 @@ impl PairReport {
     }
 }
 
-/// How fast, and how long it still takes, where that is known.
+/// Formats the rate and the time left, if known.
 fn pace(bytes_per_second: Option<u64>, time_left_ms: Option<u64>) -> impl Iterator<Item = String> {
     let rate = bytes_per_second.map(|bytes| format!("{}/s", bytes_for_people(bytes)));
     let left =

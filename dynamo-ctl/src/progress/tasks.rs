@@ -7,56 +7,44 @@ use crate::progress::{Gauge, Progress};
 use crate::text::{aligned, variant_name};
 use crate::units::{bytes_for_people, count, duration_for_people, percent};
 
-/// How far all of them are.
+/// The combined progress of all nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct TasksReport {
-    /// What they do.
     pub task: TaskKind,
-    /// Whether nothing more will happen.
     pub is_over: bool,
-    /// Pairs of partition and peer to compare, or partitions to read back.
+    /// The units of work: (partition, peer) pairs to repair, or partitions to verify.
     pub total: u64,
-    /// How many of them are done.
     pub done: u64,
-    /// How far it is, in thousandths.
     pub permille: u64,
-    /// Records taken in, or read.
+    /// Records received by a repair, or read by a verification.
     pub records: u64,
-    /// Bytes of their values.
+    /// The total size of their values.
     pub bytes: u64,
-    /// How long it still takes at this pace; null: not known.
+    /// Estimated at the current rate. Null if unknown.
     pub time_left_ms: Option<u64>,
-    /// Each node.
     pub nodes: Vec<NodeReport>,
 }
 
-/// How far one node is.
+/// The progress of one node. Fields shared with [`TasksReport`] have the same meaning.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct NodeReport {
-    /// Who.
     pub node: String,
-    /// Whether nothing more will happen here.
     pub is_over: bool,
-    /// As in [`TasksReport`].
     pub total: u32,
-    /// As in [`TasksReport`].
     pub done: u32,
-    /// How far it is, in thousandths.
     pub permille: u64,
-    /// As in [`TasksReport`].
     pub records: u64,
-    /// As in [`TasksReport`].
     pub bytes: u64,
-    /// Damaged records found.
+    /// Corrupt records found.
     pub damaged: u64,
-    /// Why it does not move on, where that is known.
+    /// The reason for a stall, if known.
     pub stalled: Option<String>,
-    /// For how long it has not answered.
+    /// How long the node has not responded.
     pub silent_ms: Option<u64>,
 }
 
 impl TasksReport {
-    /// All of them in one line, beside the bar.
+    /// The text after the overall bar.
     fn text(&self) -> String {
         let mut parts = vec![format!("{} of {}", self.done, self.total), amount(self.records, self.bytes)];
         let left = self.time_left_ms.filter(|ms| *ms > 0);

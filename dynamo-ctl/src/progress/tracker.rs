@@ -15,20 +15,20 @@ use crate::members::name_of;
 use crate::progress::rate::Rate;
 use crate::progress::report::{PairReport, Report, WHOLE};
 
-/// Whose copy is given up, where that is known, and who takes it in.
+/// The source of a transfer, if known, and its target.
 type Pair = (Option<NodeId>, NodeId);
 
-/// What was seen of an operation so far.
+/// The accumulated observations of an operation.
 #[derive(Debug, Default)]
 pub struct Tracker {
     parts: BTreeMap<(PartitionId, NodeId), Part>,
     paces: BTreeMap<Pair, Pace>,
     whole: Pace,
-    /// Whether the operation was last seen being taken back.
+    /// Whether a cancellation has been observed.
     is_taken_back: bool,
 }
 
-/// A partition that a node takes in.
+/// The transfer of one partition to one node.
 #[derive(Debug, Clone, Default)]
 struct Part {
     source: Option<NodeId>,
@@ -38,27 +38,26 @@ struct Part {
     stalled: Option<String>,
 }
 
-/// How fast something goes.
 #[derive(Debug, Default)]
 struct Pace {
     bytes: Rate,
     copied: Rate,
 }
 
-/// Parts added up.
+/// Totals over several transfers.
 #[derive(Debug, Default)]
 struct Sum {
     partitions: u32,
     partitions_copied: u32,
     bytes: u64,
-    /// In [`WHOLE`]ths of a partition.
+    /// Partitions copied, scaled by [`WHOLE`].
     copied: u64,
     stalled: Option<String>,
 }
 
 impl Tracker {
-    /// Reads from the ring, and from what it was before, what the operation has to copy and what it has. Of one that is
-    /// taken back only what has still to move back counts.
+    /// Derives pending and finished transfers by comparing the ring with its state before the operation.
+    /// After a cancellation, only partitions that must move back count.
     pub fn note_ring(&mut self, operation: &Operation, view: &ClusterView, ring: &RingView) {
         if is_taken_back(operation) && !self.is_taken_back {
             self.parts.clear();
@@ -94,7 +93,7 @@ impl Tracker {
         for (place, target) in new.enumerate() {
             let part = self.parts.entry((id, *target)).or_default();
             let given_up = gone.get(place).or(gone.last());
-            // Who is lost gives nothing up: then somebody else is read from.
+            // If the old owner is lost or down, another replica is the source.
             let source = given_up.filter(|node| is_there(node)).or(before.iter().find(|node| is_there(node)));
             part.source = source.or(given_up).copied();
         }
@@ -118,7 +117,7 @@ impl Tracker {
         }
     }
 
-    /// Notes what nodes take in at this moment.
+    /// Records the transfers that nodes currently report.
     pub fn note_transfers(&mut self, operation: OperationId, transfers: &[Transfer]) {
         self.parts.values_mut().for_each(|part| part.stalled = None);
         for transfer in transfers.iter().filter(|transfer| transfer.operation == operation) {
@@ -138,7 +137,7 @@ impl Tracker {
         }
     }
 
-    /// How far it is at this moment.
+    /// Computes the progress at `now_ms`.
     pub fn report(
         &mut self,
         now_ms: u64,
@@ -190,7 +189,7 @@ impl Tracker {
     }
 }
 
-/// Partitions with which nothing is to be done any more.
+/// The number of partitions that need no further transfer.
 fn moved(operation: &Operation) -> u32 {
     let Operation { partitions, waiting, joint, handed_over, settled, .. } = operation;
     if is_taken_back(operation) {
@@ -211,12 +210,12 @@ fn stalled(operation: &Operation, view: &ClusterView) -> Option<String> {
 }
 
 impl Part {
-    /// In [`WHOLE`]ths.
+    /// The fraction copied, scaled by [`WHOLE`].
     fn copied(&self) -> u64 {
         if self.is_copied {
             return WHOLE;
         }
-        // Expectations are estimates: what has more bytes than expected is not done for that.
+        // The expected size is an estimate, so exceeding it does not complete the transfer.
         let copied = u128::from(self.bytes) * u128::from(WHOLE);
         let copied = copied.checked_div(self.bytes_expected.into()).unwrap_or(0);
         u64::try_from(copied).unwrap_or(WHOLE).min(WHOLE - 1)
@@ -265,7 +264,7 @@ mod tests {
     use super::*;
     use crate::form::sample::{self, OPERATION, operation, ring, transfer};
 
-    /// Everybody is there.
+    /// A view in which all nodes are up.
     fn view() -> ClusterView {
         let mut view = sample::view();
         view.nodes[2].liveness = Some(Liveness::Up);
@@ -316,7 +315,7 @@ mod tests {
         tracker.note_ring(&operation(), &view(), &ring());
         tracker.note_transfers(OPERATION, &[transfer(200)]);
         tracker.report(0, &operation(), &view(), None);
-        // Whoever it happens to be read from: it counts for the pair of the plan.
+        // The transfer counts for the planned pair, whichever replica it is streamed from.
         let from_another = Transfer { source: Some(NodeId(1)), ..transfer(600) };
         tracker.note_transfers(OPERATION, &[from_another]);
         let report = tracker.report(1000, &operation(), &view(), None);

@@ -18,7 +18,7 @@ use shared::wire::rpc::{Answer, Verb};
 use crate::command::conflict::sample;
 use crate::fake::FakeCluster;
 
-/// Two members that own everything.
+/// A cluster of two members that own all partitions.
 fn two_members() -> FakeCluster {
     let fixture = FakeCluster::new();
     fixture.with(|fake| {
@@ -42,7 +42,7 @@ fn conflict(key: &str, siblings: u32) -> Conflict {
     Conflict { bucket: BucketId(1), key: Key::new(key.to_owned()).unwrap(), note }
 }
 
-/// Both know of these, and the second of this one as well.
+/// Both nodes report conflicts for the keys in `both`, and the second node also for `second`.
 fn index(fixture: &FakeCluster, both: &[&str], second: &str) {
     let mut known = vec![both.iter().map(|key| conflict(key, 2)).collect::<Vec<_>>(); 2];
     known[1].push(conflict(second, 3));
@@ -61,10 +61,10 @@ fn index(fixture: &FakeCluster, both: &[&str], second: &str) {
     });
 }
 
-/// What was written, in order.
+/// The puts received, in order.
 type Log = Arc<Mutex<Vec<Put>>>;
 
-/// A cluster with these keys that takes writes, each leaving so many siblings.
+/// Serves `keys`, and records puts. Each put reports `siblings_left` siblings.
 fn keys(fixture: &FakeCluster, keys: &[(&str, &[Option<&[u8]>])], siblings_left: u32) -> Log {
     let mut known: BTreeMap<String, Got> =
         keys.iter().map(|(key, values)| ((*key).to_owned(), sample::got(values))).collect();
@@ -235,13 +235,13 @@ async fn what_was_read_is_replaced_and_nothing_else() {
     assert_eq!(values(&written).len(), 4);
 }
 
-/// What `conflict show` calls the sibling in this place.
+/// The name that `conflict show` gives to the sibling at this index.
 async fn name_of(fixture: &FakeCluster, key: &str, place: usize) -> String {
     let shown = fixture.run(&format!("conflict show {key} -o json")).await.json();
     shown["items"][place]["keep"].as_str().unwrap().to_owned()
 }
 
-/// Somebody looks, somebody else writes, and the number of the one that was to be kept is another's.
+/// A write between `conflict show` and `conflict resolve` can change which sibling a number refers to.
 #[tokio::test]
 async fn a_sibling_that_came_after_the_look_is_not_replaced_by_the_one_that_is_kept() {
     let fixture = two_members();

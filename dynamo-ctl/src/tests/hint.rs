@@ -1,4 +1,4 @@
-//! Hints, against a cluster that is made up: node-1 and node-2 keep some for node-3, which is down.
+//! Hint commands against a fake cluster, in which node-1 and node-2 hold hints for node-3, which is down.
 
 use shared::error::Failure;
 use shared::id::NodeId;
@@ -26,7 +26,7 @@ fn drop(stays: u64, ended: bool) -> HintDrop {
     }
 }
 
-/// What the two nodes that answer keep.
+/// Sets the hints that the two live nodes report.
 fn tell(fixture: &FakeCluster, views: [HintsView; 2]) {
     fixture.with(|fake| {
         fake.looks = Box::new(move |number, look| {
@@ -81,7 +81,7 @@ async fn what_is_sent_arrives_or_it_is_said_why_it_stays() {
     let late = fixture.run("hint send --from node-1 --timeout 1s").await;
     assert_eq!(late.code, 8, "{late:?}");
     assert!(late.err.contains("error: 2 hints not delivered yet\n"), "{late:?}");
-    // It is gone at the second look.
+    // The hints are delivered by the second poll.
     let mut looks = 0;
     fixture.with(|fake| {
         fake.looks = Box::new(move |_, look| {
@@ -121,7 +121,7 @@ async fn giving_up_wants_the_owners_name_and_says_what_stays() {
     let give_up = |accepts_loss| Admin::DropHints { owner: NodeId(3), accepts_loss };
     assert_eq!(told, [give_up(false), give_up(true)]);
 
-    // That the owner itself does not tell what it keeps is no news.
+    // The owner is expected to be down, so its missing report is not a failure.
     tell(&fixture, keeping([2, 2], &[drop(0, true)]));
     let dry = fixture.run("hint drop --owner node-3 --dry-run").await;
     assert_eq!(dry.code, 0, "{dry:?}");

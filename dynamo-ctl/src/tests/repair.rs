@@ -1,4 +1,4 @@
-//! Repairs and what was set aside, against a cluster that is made up.
+//! Repair and quarantine commands against a fake cluster.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
@@ -21,7 +21,7 @@ use crate::fake::FakeCluster;
 use crate::form::sample;
 use crate::units::now_ms;
 
-/// Every node answers these one after the other, and the last of them from then on.
+/// Makes each node report these statuses in order, then repeat the last one.
 fn tell(fixture: &FakeCluster, statuses: Vec<RepairStatus>) {
     fixture.with(|fake| {
         let mut left = [VecDeque::from(statuses.clone()), VecDeque::from(statuses)];
@@ -152,7 +152,7 @@ fn value(text: &str, expires_ms: Option<u64>) -> QuarantinedValue {
     QuarantinedValue { value: Some(Value::from(text.to_owned())), wall_ms: sample::NOON_MS, expires_ms }
 }
 
-/// Both nodes that answer have these records, handed out one a page.
+/// Sets the quarantined records of the two live nodes, served one per page.
 fn set_aside(fixture: &FakeCluster, records: [Vec<Quarantined>; 2]) {
     fixture.with(|fake| {
         fake.looks = Box::new(move |number, look| {
@@ -172,7 +172,7 @@ fn set_aside(fixture: &FakeCluster, records: [Vec<Quarantined>; 2]) {
     });
 }
 
-/// The key `there` has the value `milk`; writes are done.
+/// Serves the key `there` with the value `milk`, and accepts writes.
 fn store(fixture: &FakeCluster) {
     let written = |siblings| Written {
         context: None,

@@ -18,7 +18,7 @@ pub(crate) fn script(lab: &Lab, cluster: &Cluster, name: &str) {
     assert_eq!(ran.code, 0, "{name}: {}", ran.stderr);
 }
 
-/// The three programs of the manual page, as they stand there.
+/// Runs the three example programs of the man page.
 fn carts(lab: &Lab, cluster: &Cluster) {
     let address = cluster.gateway(1, "http");
     for (language, file, program) in

@@ -1,4 +1,4 @@
-//! The audit as an operator reads it: what was changed by whom, and whether anybody touched it afterwards.
+//! Listing the audit log, and detecting tampering.
 
 use std::fs;
 

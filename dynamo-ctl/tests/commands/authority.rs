@@ -1,5 +1,5 @@
-//! `dynamo-authority(7)`, followed word for word on the cluster of `dynamo-first-cluster(7)`, which is written and read after every
-//! command; and what is said of authorities that end.
+//! CA rotation and expiry. Runs `dynamo-authority(7)` on the cluster of `dynamo-first-cluster(7)`, with a
+//! write and a read after every command.
 
 use crate::site::Site;
 use dynamo_ctl::manual::{AUTHORITY, FIRST_CLUSTER};
@@ -16,7 +16,7 @@ fn use_all(site: &Site, step: &Step, number: usize) {
     assert_eq!((read.code, read.text()), (0, value.as_str()), "{what}: {}", read.stderr);
 }
 
-/// Ends a node and starts it again: all of its connections are made anew.
+/// Restarts a node, which forces new handshakes on all its connections.
 fn restart(site: &Site, machine: &str) {
     site.restart(machine);
     let healthy = ["status", "--until", ".health == \"healthy\"", "--timeout", "50s"];
@@ -35,7 +35,7 @@ fn the_page_leads_to_another_authority_and_every_request_is_served_on_the_way() 
     for (number, step) in page.iter().enumerate() {
         site.follow(step);
         use_all(&site, step, number);
-        // Some nodes have a certificate of the one authority by then, and some of the other.
+        // At this point, the nodes have certificates from both CAs.
         if step.machine == "b" && step.command.starts_with("systemctl") {
             restart(&site, "b");
         }

@@ -1,4 +1,4 @@
-//! Backups of a real cluster: interrupted, damaged, pruned, and restored after the cluster is lost.
+//! Backups of a real cluster: interrupted, corrupted, pruned, and restored after the cluster is lost.
 
 use std::fs;
 use std::process::{Child, Stdio};
@@ -95,7 +95,7 @@ fn a_cluster_that_is_lost_whole_comes_back_with_other_nodes() {
     let _cluster = new.dev(&["--nodes", "4", "--partitions", "32"]);
     ctl(&new, 0, "restore backups --dry-run");
     assert_eq!(contents(&new), "");
-    // As if a first attempt was interrupted.
+    // Simulate an interrupted first attempt.
     ctl(&new, 0, "restore backups --prefix k3");
     ctl(&new, 0, "restore backups");
     assert!(await_until(PATIENCE, || contents(&new) == before), "{}", contents(&new));
@@ -138,7 +138,7 @@ fn a_restore_undoes_nothing_unless_asked_and_uses_nothing_damaged() {
     assert_eq!(rows(&lab, 1, "backup verify backups")[0]["state"], "damaged");
     ctl(&lab, 1, "restore backups --deleted");
     ctl(&lab, 4, "get k3");
-    // The next backup builds on none of it.
+    // The next backup does not reuse corrupt layers.
     ctl(&lab, 0, "backup create backups && dynamo-ctl backup prune backups --keep-last 1 --yes");
     assert_eq!(ctl(&lab, 0, "backup cat backups --bucket default").text().lines().count(), 399);
 }

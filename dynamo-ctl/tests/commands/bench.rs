@@ -1,4 +1,4 @@
-//! `bench` against a real cluster: what it counts, what it leaves behind, and what its gates end with.
+//! `bench` against a real cluster: counts, cleanup and the exit status of `--gate`.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -82,7 +82,7 @@ fn a_load_is_measured_and_cleaned_up_after() {
         lab.ctl(line).expect_code(code);
     }
 
-    // What somebody else has written is neither replaced nor deleted.
+    // Values that `bench` did not write are neither replaced nor deleted.
     lab.ctl(&["put", "mine:1", "milk"]).expect_code(0);
     let line = "bench --prefix mine: --keys 2 --count 2 --warm-up 0s --cleanup";
     let line: Vec<&str> = line.split(' ').collect();
@@ -94,7 +94,7 @@ fn a_load_is_measured_and_cleaned_up_after() {
     assert!(lab.ctl(&line).expect_code(0).stderr.contains("skipped 1 key with values not written by bench"));
     assert_eq!(lab.ctl(&["get", "mine:1"]).text(), "milk");
 
-    // Without a quorum nothing succeeds, the cleaning neither: what was measured is told all the same.
+    // Without a quorum, all requests and the cleanup fail, but the results are still reported.
     cluster.kill9(2);
     cluster.kill9(3);
     let line = "bench --no-fill --keys 2 --count 4 --warm-up 0s --timeout 500ms --prefix c: --hdr failed.hgrm --timeline failed.csv --gate p50<1h";
@@ -123,7 +123,7 @@ fn a_timeline_that_breaks_off_is_named_and_the_figures_are_told_all_the_same() {
     let _cluster = lab.dev(&["--nodes", "1", "--partitions", "16"]);
     let pipe = lab.path().join("pipe.csv");
     assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
-    // More lines are written than a pipe holds, so some meet it closed.
+    // The output exceeds the pipe's buffer, so some writes happen after the reader has closed it.
     let reader = std::thread::spawn(|| BufReader::new(fs::File::open(pipe).unwrap()).lines().next());
     let line = "bench -o json --keys 2 --reads 100 --count 4000 --warm-up 0s --timeline pipe.csv";
     let broken = lab.ctl(&line.split(' ').collect::<Vec<_>>()).expect_code(1);

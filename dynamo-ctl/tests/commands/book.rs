@@ -15,10 +15,10 @@ use serde_json::Value;
 
 use columns::NewColumns;
 
-/// Every field of a document by its path, with its type.
+/// Maps the path of each field in a document to its type.
 type Shape = BTreeMap<String, String>;
 
-/// Fields whose own fields are names of the cluster.
+/// Objects with dynamic keys, such as node names.
 const MAPS: [&str; 4] = [".uncompared", ".stages", ".items[].stages", ".told.stages"];
 
 fn type_of(value: &Value) -> &'static str {
@@ -35,7 +35,7 @@ fn type_of(value: &Value) -> &'static str {
 fn walk(value: &Value, path: &str, shape: &mut Shape) {
     let is = type_of(value);
     let known = shape.entry(path.to_owned()).or_insert_with(|| is.to_owned());
-    // What may be missing is known by what it is when it is there.
+    // An optional field takes the type of its non-null values.
     if known == "null" {
         is.clone_into(known);
     }
@@ -53,10 +53,10 @@ fn walk(value: &Value, path: &str, shape: &mut Shape) {
     }
 }
 
-/// Ids and tokens are strings, amounts are whole numbers in base units.
+/// Checks that ids and tokens are strings, and that quantities are integers in base units.
 fn check_conventions(value: &Value, path: &str) {
     let name = path.trim_end_matches("[]").rsplit('.').next().unwrap_or_default();
-    // A mean lies between whole numbers.
+    // Means may be fractional.
     let is_amount = !name.starts_with("mean_")
         && ["_ms", "_us", "_bytes", "_seconds", "_permille"].iter().any(|unit| name.ends_with(unit));
     if is_amount && value.is_number() {
@@ -66,7 +66,7 @@ fn check_conventions(value: &Value, path: &str) {
     assert!(!is_id || value.is_string() || value.is_null(), "{path} is no string: {value}");
 }
 
-/// What every command was seen to write.
+/// The recorded and the observed output shapes of each command.
 pub(crate) struct Book {
     path: PathBuf,
     written: BTreeMap<String, Shape>,
@@ -94,7 +94,7 @@ impl Book {
         }
     }
 
-    /// Runs it with `-o json` and notes the shape of what it writes, under this name.
+    /// Runs a command with `-o json`, and records the shape of its output under `name`.
     pub(crate) fn note(&mut self, lab: &Lab, name: &str, code: i32, line: &[&str]) -> Value {
         let output = lab.ctl(&[line, &["-o", "json"]].concat()).expect_code(code);
         let text = if output.stdout.is_empty() { output.stderr.as_bytes() } else { &output.stdout };
@@ -105,7 +105,7 @@ impl Book {
         value
     }
 
-    /// Notes the shape of every line of what was written, by what kind of line it is.
+    /// Records the shape of each output line under its `kind`.
     pub(crate) fn note_lines(&mut self, name: &str, output: &Output) {
         for line in output.text().lines() {
             let value: Value = serde_json::from_str(line).unwrap_or_else(|error| panic!("{line:?}: {error}"));
@@ -113,7 +113,7 @@ impl Book {
         }
     }
 
-    /// Whether a command stands in it, in whichever of its ways.
+    /// Whether `shapes.json` has an entry for any variant of the command.
     pub(crate) fn has(&self, command: &str) -> bool {
         let is_of = |name: &String| {
             name.strip_prefix(command)
@@ -127,13 +127,13 @@ impl Book {
         walk(value, "", self.seen.entry(name.to_owned()).or_default());
     }
 
-    /// What was there is there still; what is new is written down. `is_mine` says what had to be looked at by whoever closes
-    /// it.
+    /// Checks that no field was removed or retyped, and records new ones with `UPDATE=1`. `is_mine` selects
+    /// the entries that the calling test must have covered.
     pub(crate) fn close(self, is_mine: impl Fn(&str) -> bool) {
         let missed: Vec<&String> =
             self.written.keys().filter(|name| is_mine(name) && !self.seen.contains_key(*name)).collect();
         assert!(missed.is_empty(), "they are in the book, and nobody looked at them: {missed:?}");
-        // Another test may have written its part meanwhile.
+        // Reload the file, because another test may have updated it.
         let _only = FILE.lock().unwrap_or_else(PoisonError::into_inner);
         self.columns.check();
         let mut all = Self::read().written;

@@ -1,4 +1,4 @@
-//! Buckets on real daemons: created, changed, used and deleted; and what a request did, told step by step.
+//! The lifecycle of buckets, and request tracing, on a real cluster.
 
 use dynamo_testkit::{Lab, Output};
 use serde_json::Value;
@@ -26,7 +26,7 @@ fn a_bucket_is_made_used_changed_and_deleted_for_ever() {
     assert_eq!((&made["created"], &made["after"]["w_from"]), (&true.into(), &"bucket".into()));
     assert_eq!(expect(&lab, 0, &["bucket", "list", "-o", "name"]).text(), "carts\ndefault\n");
 
-    // Whoever is asked next knows of it.
+    // The bucket is usable immediately, through any node.
     expect(&lab, 0, &["put", "-b", "carts", "cart:1", "milk"]);
     assert_eq!(expect(&lab, 0, &["get", "-b", "carts", "cart:1"]).text(), "milk");
     let traced = json(&lab, 0, &["trace", "-b", "carts", "cart:1", "--put", "eggs", "--update"]);
@@ -56,7 +56,7 @@ fn a_bucket_is_made_used_changed_and_deleted_for_ever() {
         let gone = expect(&lab, 4, line);
         assert!(gone.stderr.starts_with("error: bucket `carts` does not exist\n"), "{line:?}: {gone:?}");
     }
-    // The same name, and another bucket: nothing of the old one is in it.
+    // Reusing the name creates a new, empty bucket.
     let anew = json(&lab, 0, &["bucket", "set", "carts"]);
     assert_ne!(anew["after"]["id"], *id);
     expect(&lab, 4, &["get", "-b", "carts", "cart:1"]);

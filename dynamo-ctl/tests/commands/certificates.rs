@@ -1,4 +1,4 @@
-//! Certificates in the hands of an administrator: made, renewed and looked at, with an authority whose key is encrypted.
+//! Issuing, renewing and inspecting certificates with an encrypted CA key.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic here is a finding")]
 

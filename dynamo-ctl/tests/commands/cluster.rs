@@ -1,4 +1,4 @@
-//! The state of a cluster, from its certificates and its first day to the day when nothing answers any more.
+//! Cluster bootstrap, status, settings and node failures.
 
 use std::fs;
 use std::net::UdpSocket;
@@ -19,7 +19,7 @@ fn json(output: &Output) -> Value {
     serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{error}: {output:?}"))
 }
 
-/// The two letters of every node, by the nodes' names.
+/// Each node's name and two-letter status code.
 fn codes(status: &Value) -> Vec<(String, String)> {
     let text = |value: &Value| value.as_str().unwrap_or("?").to_owned();
     status["items"]
@@ -55,7 +55,7 @@ fn nodes_that_die_are_named_and_what_still_works_works() {
 
     cluster.kill9(2);
     let alone = expect(&lab, 6, &["get", "cart", "--timeout", "4s"]);
-    // As soon as the other two are known to be down, nobody is asked.
+    // Once the other two are marked down, the coordinator fails without contacting them.
     let texts = ["of 2 required replicas responded", "too few replicas are reachable (2 required)"];
     assert!(texts.iter().any(|text| alone.stderr.contains(text)), "{}", alone.stderr);
     assert_eq!(expect(&lab, 0, &["get", "cart", "--r", "1"]).text(), "eggs");
@@ -90,14 +90,14 @@ fn who_may_not_is_told_so() {
     expect(&lab, 0, &[&["status", "--timeout", "20s"][..], &as_whom("observer")].concat());
     let pretender = expect(&lab, 13, &[get, &as_whom("pretender")].concat());
     assert!(pretender.stderr.contains("the certificate's role is operator"), "{}", pretender.stderr);
-    // Nodes would not tell it how they are; it is not to be taken for their being down.
+    // Nodes refuse status requests from a client certificate, which must not be reported as an outage.
     for verb in ["status", "health", "doctor", "latency"] {
         let shop = expect(&lab, 13, &[&[verb][..], &as_whom("shop")].concat());
         assert!(shop.stderr.contains("profile shop has a client certificate"), "{}", shop.stderr);
     }
 }
 
-/// A node of one's own making.
+/// A node started without `dynamo-node dev`. Killed on drop.
 struct Node {
     address: String,
     child: Child,

@@ -1,4 +1,4 @@
-//! Conflicts on real daemons: the paper's shopping cart, and everything that finds, shows and resolves siblings.
+//! Finding, showing and resolving siblings on a real cluster, including the paper's shopping cart example.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -9,7 +9,7 @@ use std::process::{Child, ChildStdout, Stdio};
 use dynamo_testkit::{Cluster, Lab, Output, await_until, patience::PATIENCE};
 use serde_json::Value;
 
-/// Long enough for a node that is frozen to be given up.
+/// Long enough for a request to fail over from a frozen node.
 const LONG: &[&str] = &["--timeout", "30s"];
 
 fn expect(lab: &Lab, code: i32, line: &[&str]) -> Output {
@@ -23,7 +23,7 @@ fn json(lab: &Lab, line: &[&str]) -> Value {
     serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{error}: {output:?}"))
 }
 
-/// Writes one value after the other without a context.
+/// Creates siblings by writing each value without a context.
 fn diverge(lab: &Lab, key: &str, values: &[&str]) {
     for value in values {
         expect(lab, 0, &["put", key, value]);
@@ -35,7 +35,7 @@ fn keys_of(list: &Value) -> BTreeSet<String> {
     items.iter().map(|item| item["key"]["utf8"].as_str().unwrap().to_owned()).collect()
 }
 
-/// A program of the lab's own.
+/// Writes an executable shell script and returns its path.
 fn script(lab: &Lab, name: &str, text: &str) -> String {
     let path = lab.path().join(name);
     fs::write(&path, format!("#!/bin/sh\n{text}\n")).unwrap();
@@ -43,14 +43,15 @@ fn script(lab: &Lab, name: &str, text: &str) -> String {
     path.to_str().unwrap().to_owned()
 }
 
-/// Every item that is in one of the carts, each once.
+/// A merge command that outputs the union of the carts.
 const UNION_OF_CARTS: &str = r#"grep -o '"json":\[[^]]*\]' | grep -o '"[a-z]*"' | grep -v '"json"' | sort -u | paste -sd, - | sed 's/.*/[&]/'"#;
 
-/// A cart that two people have changed, each while the other's side of the split was out of reach.
+/// Updates a cart on both sides of a network partition, and returns its key.
 fn carts_apart(lab: &Lab, cluster: &Cluster, base: &str, one: &str, other: &str) -> String {
     let put = |line: &[&str]| expect(lab, 0, &[line, LONG].concat());
     cluster.freeze(3);
-    // A coordinator knows of the split once it has missed an answer: the first cart that says so is the one.
+    // A coordinator notices the partition only after a missed response. Try new keys until a write is marked
+    // `apart`.
     let mut key = String::new();
     let mut number = 0;
     let is_apart = await_until(PATIENCE, || {
@@ -89,7 +90,7 @@ fn two_carts_that_a_split_has_parted_become_one_and_nothing_that_was_added_is_lo
     expect(&lab, 5, &["get", &key]);
     expect(&lab, 0, &["conflict", "resolve", &key, "--with", UNION_OF_CARTS]);
     assert_eq!(expect(&lab, 0, &["get", &key]).text(), "[\"bread\",\"eggs\",\"milk\"]\n");
-    // One value that descends from both: neither comes back, wherever it is read.
+    // The merged value supersedes both siblings on every replica.
     let gone = || json(&lab, &["conflict", "list"])["items"].as_array().unwrap().is_empty();
     assert!(await_until(PATIENCE, gone), "the conflict is still listed");
     let shown = json(&lab, &["conflict", "show", &key, "--r", "3"]);
@@ -100,7 +101,7 @@ fn two_carts_that_a_split_has_parted_become_one_and_nothing_that_was_added_is_lo
 fn an_item_that_was_taken_out_on_one_side_comes_back_and_that_is_explained() {
     let lab = Lab::new();
     let _cluster = lab.dev(&["--partitions", "16"]);
-    // Both have seen milk and eggs; one takes the eggs out, the other adds bread.
+    // Two clients read milk and eggs. One removes the eggs, and the other adds bread.
     expect(&lab, 0, &["put", "cart", r#"["milk","eggs"]"#]);
     expect(&lab, 0, &["get", "cart", "--context-out", "seen"]);
     expect(&lab, 0, &["put", "cart", r#"["milk"]"#, "--context-in", "seen"]);
@@ -114,7 +115,7 @@ fn an_item_that_was_taken_out_on_one_side_comes_back_and_that_is_explained() {
         "what one side had taken out is back: the paper's anomaly (Dynamo 4.4)"
     );
 
-    // The same with the whole cart, and this time the tool can say so.
+    // Now delete the whole cart. The tombstone lets the tool warn about the anomaly.
     expect(&lab, 0, &["get", "cart", "--context-out", "seen"]);
     expect(&lab, 0, &["delete", "cart", "--context-in", "seen"]);
     expect(&lab, 0, &["put", "cart", r#"["jam"]"#, "--context-in", "seen"]);
@@ -163,7 +164,7 @@ fn siblings_are_listed_counted_and_shown_with_who_holds_them() {
 
     let stats = json(&lab, &["conflict", "stats"]);
     assert_eq!((&stats["keys"], &stats["siblings"]), (&2.into(), &5.into()), "{stats}");
-    // Whether the nodes saw each other at every moment is theirs to tell; each key has one cause.
+    // The cause depends on timing, so only check that each key is counted once.
     for by in ["bucket", "cause", "age", "siblings"] {
         let rows = stats["items"].as_array().unwrap().iter().filter(|row| row["by"] == by);
         assert_eq!(rows.map(|row| row["keys"].as_u64().unwrap()).sum::<u64>(), 2, "{by}: {stats}");
@@ -188,7 +189,7 @@ fn siblings_are_listed_counted_and_shown_with_who_holds_them() {
     let plain = drawn("dumb");
     assert!(plain.text().contains("\n[] +-> 1 ") && plain.text().is_ascii(), "{}", plain.text());
 
-    // One owner of each key is enough, and whoever is away is named.
+    // One owner per key is enough, and the down node is reported.
     cluster.kill9(2);
     let listed = expect(&lab, 0, &["conflict", "list", "-o", "name", "--timeout", "3s"]);
     assert_eq!(listed.text().lines().count(), 2);
@@ -207,7 +208,7 @@ fn what_arrives_while_it_is_resolved_is_not_lost() {
     let _cluster = lab.dev(&["--partitions", "16"]);
     diverge(&lab, "cart", &["milk", "eggs"]);
     let ctl = lab.bin("dynamo-ctl").display().to_string();
-    // The command itself is the one who writes between reading and writing.
+    // The merge command itself makes the concurrent write.
     let meddler = format!("{ctl} put cart late 2>/dev/null && printf merged");
     let resolved = expect(&lab, 5, &["conflict", "resolve", "cart", "--with", &meddler]);
     assert!(
@@ -282,7 +283,7 @@ fn many_keys_go_through_a_pipe() {
     assert_eq!(expect(&lab, 0, &["get", "cart:x"]).text(), "[3]");
 }
 
-/// A watch that runs.
+/// A running `conflict watch`.
 struct Watch {
     child: Child,
     lines: BufReader<ChildStdout>,
@@ -297,7 +298,7 @@ impl Watch {
         Self { child, lines }
     }
 
-    /// The next line: what happened, and to which key.
+    /// The next event and its key.
     fn next(&mut self) -> (String, String) {
         let mut line = String::new();
         self.lines.read_line(&mut line).unwrap();
@@ -321,12 +322,12 @@ fn conflicts_are_told_of_as_they_arise_and_go() {
     assert_eq!(watch.next(), told("changed", "new"));
     expect(&lab, 0, &["conflict", "resolve", "new", "--newest"]);
     let mut next = watch.next();
-    // A replica may be a moment behind the others: there are fewer siblings, then none.
+    // A lagging replica can cause `changed` events before `resolved`.
     while next.0 == "changed" {
         next = watch.next();
     }
     assert_eq!(next, told("resolved", "new"));
-    // Nobody reads any more, and nothing happens any more: it ends all the same, and quietly.
+    // Closing the pipe ends the command successfully, even without further events.
     drop(watch.lines);
     let mut ended = None;
     await_until(PATIENCE, || {

@@ -1,4 +1,4 @@
-//! Data in and out of pipes, as people and scripts do it, against a real cluster.
+//! `get`, `put`, `delete` and `keys` against a real cluster.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -10,7 +10,7 @@ fn json(output: &Output) -> Value {
     serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{error}: {output:?}"))
 }
 
-/// Runs a line and expects an exit code; returns what was said.
+/// Runs `dynamo-ctl` and asserts its exit status.
 fn expect(lab: &Lab, code: i32, line: &[&str]) -> Output {
     let output = lab.ctl(line);
     assert_eq!(output.code, code, "{line:?}: {output:?}");
@@ -71,7 +71,7 @@ fn siblings_are_kept_until_somebody_who_saw_them_replaces_them() {
     assert_eq!(stdout(&lab, &["get", "cart", "--sibling", "1"]), all.lines().next().unwrap());
     expect(&lab, 4, &["get", "cart", "--sibling", "3"]);
 
-    // Somebody saw them, and somebody else writes before the answer to it.
+    // Another client writes between a read and the put that uses its context.
     expect(&lab, 0, &["get", "cart", "--context-out", "seen", "--all"]);
     expect(&lab, 0, &["put", "cart", "--update", "milk and eggs"]);
     assert_eq!(stdout(&lab, &["get", "cart"]), "milk and eggs");
@@ -79,7 +79,7 @@ fn siblings_are_kept_until_somebody_who_saw_them_replaces_them() {
     assert!(late.stderr.contains("because of a concurrent write"), "{}", late.stderr);
     expect(&lab, 5, &["get", "cart"]);
 
-    // Deleting what was seen leaves what was not.
+    // A delete removes only the versions in its context.
     expect(&lab, 0, &["put", "cart", "--update", "all of it", "--context-out", "seen"]);
     expect(&lab, 0, &["put", "cart", "unseen"]);
     expect(&lab, 0, &["delete", "cart", "--context-in", "seen"]);
@@ -107,13 +107,13 @@ fn what_is_deleted_is_not_found() {
     assert_eq!((&error["code"], &error["exit"]), (&"not-found".into(), &4.into()));
     assert_eq!(stdout(&lab, &["keys"]), "");
 
-    // A context is returned for an absent key too, and a put that hands it back makes no sibling of the tombstone.
+    // An absent key has a context too. A put with it replaces the tombstone instead of adding a sibling.
     expect(&lab, 4, &["get", "cart", "--context-out", "seen"]);
     let put = expect(&lab, 0, &["put", "cart", "again", "--context-in", "seen"]);
     assert_eq!(put.stderr, "");
     assert_eq!(stdout(&lab, &["get", "cart"]), "again");
 
-    // Neither does one that has not read: there was nothing to read.
+    // A put without a context adds no sibling either, since there was no value to read.
     expect(&lab, 0, &["delete", "cart"]);
     assert_eq!(expect(&lab, 0, &["put", "cart", "anew"]).stderr, "");
     assert_eq!(stdout(&lab, &["get", "cart"]), "anew");
@@ -174,7 +174,7 @@ fn keys_go_through_pipes() {
     assert_eq!(stdout(&lab, &["keys", "--sort-by", "key", "--limit", "1"]), "cart:0\n");
     assert_eq!(stdout(&lab, &["keys", "--prefix", "nobody"]), "");
     assert_eq!(stdout(&lab, &["keys", "--prefix", "user:", "-0"]), "user:1\0");
-    // The prefix is written as the keys are.
+    // The prefix uses the key encoding.
     expect(&lab, 2, &["keys", "--prefix", "user:", "--key-encoding", "hex"]);
     assert_eq!(stdout(&lab, &["keys", "--prefix", "7573", "--key-encoding", "hex"]), "757365723a31\n");
     let all = json(&expect(&lab, 0, &["keys", "-o", "json"]));

@@ -22,7 +22,7 @@ fn import(lab: &Lab, code: i32, line: &[&str], stdin: &str) -> Value {
     serde_json::from_slice(&output.stdout).unwrap_or_default()
 }
 
-/// The records among lines, by key: the values of each, in order.
+/// Maps each key of an export to its sorted values.
 fn records(lines: &str) -> BTreeMap<String, Vec<String>> {
     let mut all = BTreeMap::new();
     for line in lines.lines() {
@@ -46,13 +46,13 @@ fn lines_of(count: usize) -> String {
     (0..count).flat_map(|number| [line(number), "\n".to_owned()]).collect()
 }
 
-/// Starts a line of the tool in the background.
+/// Starts `dynamo-ctl` in the background.
 fn start(lab: &Lab, line: &[&str]) -> Child {
     let mut command = lab.command("dynamo-ctl");
     command.args(line).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
 }
 
-/// Presses Ctrl-C once this file tells of something that is done, and waits for the end: exit code and standard error.
+/// Sends SIGINT once the checkpoint shows progress. Returns the exit status and standard error.
 fn interrupt_once_begun(child: Child, checkpoint: &Path, is_begun: impl Fn(&Value) -> bool) -> (i32, String) {
     let begun = await_until(Duration::from_mins(1), || {
         let text = fs::read_to_string(checkpoint).unwrap_or_default();
@@ -99,7 +99,7 @@ fn what_is_exported_is_imported_as_it_was() {
         (&"export-end".into(), &5.into(), &0.into())
     );
 
-    // Into another bucket, and it is the same there; once more, and nothing is written.
+    // Importing into another bucket reproduces the data, and repeating the import writes nothing.
     let planned = import(&lab, 0, &["-n", "--bucket", "copy"], &exported);
     assert_eq!((&planned["written"], &planned["dry_run"]), (&5.into(), &true.into()));
     assert_eq!(expect(&lab, 0, &["keys", "--bucket", "copy"]).text(), "");
@@ -113,13 +113,13 @@ fn what_is_exported_is_imported_as_it_was() {
     let bytes = expect(&lab, 0, &["get", "--bucket", "copy", "--key-encoding", "hex", "00ff"]);
     assert_eq!(bytes.stdout, every_byte);
 
-    // A bucket that keeps one value is not given several.
+    // A last-writer-wins bucket rejects records with siblings.
     let lost = import(&lab, 3, &["--bucket", "newest"], &exported);
     let refused: BTreeSet<&str> =
         lost["items"].as_array().unwrap().iter().map(|line| line["code"].as_str().unwrap()).collect();
     assert!(lost["failed"].as_u64().unwrap() >= 1 && refused == BTreeSet::from(["keeps-one"]), "{lost:#}");
 
-    // Other values fare as was asked for.
+    // Keys that have a different value follow the chosen policy.
     expect(&lab, 0, &["put", "--bucket", "copy", "empty", "--update", "full"]);
     let told = lab.ctl_with_stdin(&["import", "--bucket", "copy"], exported.as_bytes()).expect_code(3);
     assert!(told.stderr.ends_with("--siblings to keep both values\n"), "{}", told.stderr);
@@ -131,7 +131,7 @@ fn what_is_exported_is_imported_as_it_was() {
     assert_eq!(import(&lab, 0, &["--bucket", "copy", "--update"], &exported)["replaced"], 1);
     assert_eq!(expect(&lab, 0, &["get", "--bucket", "copy", "empty"]).text(), "");
 
-    // What was cut off is noticed, and what is no line is named and does not stop the others.
+    // Truncated input is detected. Invalid lines are reported and do not stop the import.
     let cut: String = exported.split_inclusive('\n').take(3).collect();
     assert_eq!(import(&lab, 3, &["--bucket", "copy"], &cut)["failed"], 0);
     import(&lab, 0, &["--bucket", "copy", "--allow-partial"], &cut);
@@ -159,7 +159,7 @@ fn what_is_exported_is_imported_as_it_was() {
 
     what_cannot_be_shown(&lab);
 
-    // Pipes.
+    // A closed pipe and invalid arguments.
     let ctl = lab.bin("dynamo-ctl");
     let head = lab.shell(&format!("(({} export; echo $? >&2) | head -1 >head.out) 2>&1", ctl.display()));
     assert_eq!((head.code, head.text()), (0, "0\n"), "a closed pipe is a quiet end");
@@ -169,7 +169,8 @@ fn what_is_exported_is_imported_as_it_was() {
     expect(&lab, 2, &["import", "nowhere"]);
 }
 
-/// It is said before anything is written; and where it turns out later, that it was written.
+/// Invalid output options fail before any write. An output error after a write reports that the change was
+/// made.
 fn what_cannot_be_shown(lab: &Lab) {
     let one = "{\"key\":\"d\",\"value\":\"4\"}\n";
     let shown = |line: &[&str], code| lab.ctl_with_stdin(line, one.as_bytes()).expect_code(code);
@@ -224,7 +225,7 @@ fn what_was_interrupted_is_gone_on_with() {
     let out = fs::read_to_string(lab.path().join("out")).unwrap();
     assert_eq!(records(&out).len(), 400, "every key, and every key once");
     assert!(out.lines().last().unwrap().contains("\"records\":400"));
-    // Whoever asks for an export every night is not left with the first one.
+    // A finished checkpoint must not make a nightly export silently keep its first result.
     assert!(expect(&lab, 9, &line).stderr.contains("--force to start over"));
     expect(&lab, 0, &["put", "later", "1"]);
     let anew = [&line[..], &["--force"]].concat();
@@ -232,7 +233,7 @@ fn what_was_interrupted_is_gone_on_with() {
     assert_eq!(records(&fs::read_to_string(lab.path().join("out")).unwrap()).len(), 401);
     expect(&lab, 0, &["delete", "later"]);
 
-    // Two of three nodes are gone: what cannot be done is said, and what can is tried again by the same line.
+    // With two of three nodes down, failures are reported. The same command retries them after recovery.
     cluster.kill9(2);
     cluster.kill9(3);
     let gone = expect(
@@ -255,7 +256,7 @@ fn what_was_interrupted_is_gone_on_with() {
     assert_eq!((&done["unchanged"], &done["written"]), (&3.into(), &1.into()));
 }
 
-/// A backup is made anew every night, and the last good one is what counts.
+/// A nightly export must not destroy the last good one.
 #[test]
 fn a_good_export_stays_until_the_next_is_whole_and_nobody_else_writes_there() {
     const KEYS: usize = 600;

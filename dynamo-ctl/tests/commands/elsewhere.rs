@@ -1,4 +1,4 @@
-//! Data from elsewhere: tables, lists and archives as people have them, and what other stores write, by the lines of the manual.
+//! Importing CSV files, compressed files and, with the manual's recipes, the output of other stores.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -7,7 +7,7 @@ use dynamo_ctl::manual::RECIPES;
 use dynamo_testkit::patience::PATIENCE;
 use dynamo_testkit::{Lab, Output, await_until};
 
-/// What the programs of other stores write, for the same two keys.
+/// Stubs for the clients of other stores, each printing the same two keys.
 const OTHERS: [(&str, &str); 4] = [
     (
         "consul",
@@ -69,7 +69,7 @@ fn recipes_import_the_output_of_other_stores() {
 fn csv_files_are_imported_unless_they_are_ambiguous() {
     let lab = Lab::new();
     let _cluster = lab.dev(&["--nodes", "1", "--partitions", "16"]);
-    // Nobody can tell whether a blank behind each comma is meant to be stored.
+    // It is ambiguous whether the space after each comma belongs to the value.
     let padded = shell(&lab, r"printf 'key, value\np, milk\n' > padded.csv; dynamo-ctl import padded.csv");
     assert!(
         padded.code != 0 && padded.stderr.contains("`value` has leading or trailing whitespace: --trim"),
@@ -81,7 +81,7 @@ fn csv_files_are_imported_unless_they_are_ambiguous() {
     expect(&lab, 0, &["import", "padded.csv", "--trim", "--update"]);
     assert_eq!(expect(&lab, 0, &["get", "p"]).text(), "milk");
 
-    // A spreadsheet's file, compressed, is read in the same way, and goes on where it was left.
+    // A compressed spreadsheet export can be imported and resumed.
     fs::write(lab.path().join("carts.csv"), "Carts;\r\n;\r\nKey;Value;Note\r\nx;7;\r\ny;8;old\r\n").unwrap();
     let zipped = shell(
         &lab,
@@ -95,7 +95,7 @@ fn csv_files_are_imported_unless_they_are_ambiguous() {
     );
     assert_eq!(expect(&lab, 0, &["get", "y"]).text(), "8");
 
-    // Where it is not certain, nothing is written, and it is said once.
+    // Ambiguous columns cause a single error, and nothing is written.
     fs::write(lab.path().join("people.csv"), format!("id,name\n{}", "1,ann\n".repeat(1000))).unwrap();
     let refused = expect(&lab, 2, &["import", "people.csv"]);
     assert!(refused.stderr.contains("found id, name") && refused.stderr.lines().count() < 5, "{refused:?}");
@@ -164,7 +164,7 @@ fn strings_come_from_a_real_redis_with_their_bytes_and_their_lives() {
     assert!(await_until(PATIENCE, || lab.bash(expiring).text() == "session\n"));
 }
 
-/// jq keeps no number exactly that is larger than 2^53-1.
+/// jq rounds integers above 2^53-1.
 #[test]
 fn a_value_that_never_hides_comes_back_through_jq() {
     let lab = Lab::new();

@@ -1,10 +1,9 @@
-//! Every example of the manual pages is typed into a shell, against a real cluster of three nodes beside
-//! which a fourth one waits.
+//! Runs every man page example in a shell, against a real cluster of three members and a pending node.
 //!
-//! An example that is not spoken of runs, and exits 0. `examples.txt` says what is different: what has to be done before
-//! and after, which exit code is the right one and why, and what is not run and why not. Those that only look are typed
-//! first, several at the same time; those that change something one after the other; and beside all of them those of
-//! certificates, and those that go on until they are told to stop.
+//! By default, an example must exit 0. `examples.txt` lists the exceptions: setup and cleanup commands, other
+//! exit statuses and skipped examples, with reasons. Read-only examples run first, in parallel, and then
+//! those that make changes, in order. Certificate examples and long-running ones run in the background
+//! throughout.
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
@@ -21,33 +20,32 @@ use dynamo_handouts::manual::examples_of;
 use dynamo_testkit::transcript::{Step, steps};
 use dynamo_testkit::{Lab, Output};
 
-/// What is said of some examples.
+/// A rule from `examples.txt`.
 struct Rule {
     what: What,
-    /// Each is the whole line, or its beginning and an asterisk.
+    /// The examples that it applies to: whole lines, or prefixes followed by `*`.
     examples: Vec<String>,
 }
 
 enum What {
-    /// Typed once, before everything else.
+    /// A command to run once, before all examples.
     Setup(String),
-    /// Typed before each of them.
+    /// A command to run before each matching example.
     Before(String),
-    /// Typed behind each of them.
+    /// A command to run after each matching example.
     After(String),
-    /// The right exit code.
+    /// The expected exit status.
     Exit(i32),
-    /// An exit code that is right as well.
+    /// Another acceptable exit status.
     Either(i32),
-    /// Only looks: several are typed at the same time, before all others.
+    /// Read-only: runs in parallel, before the examples that make changes.
     Looks,
-    /// Typed in its place among those that are spoken of so, beside all others.
+    /// Runs in order in a separate background sequence.
     Beside,
-    /// Typed among those that change something, whatever else is said of it.
+    /// Runs in the main sequence, regardless of other rules.
     Alone,
-    /// Goes on until it is told to stop.
+    /// Runs until it is terminated.
     Stop,
-    /// Not run.
     Skip,
 }
 
@@ -112,7 +110,7 @@ fn example(line: &str) -> Step {
 }
 
 fn of_the_tree(command: &Command, found: &mut Vec<Step>) {
-    // A group repeats examples of its verbs, which are typed in their own order.
+    // Skip groups, which only repeat the examples of their subcommands.
     if !command.has_subcommands() || command.get_name() == manual::PROGRAM {
         found.extend(examples_of(command).iter().map(|line| example(line)));
     }
@@ -121,7 +119,7 @@ fn of_the_tree(command: &Command, found: &mut Vec<Step>) {
     }
 }
 
-/// The examples of a page as it stands in the repository.
+/// Extracts the examples from the roff source of a man page.
 fn of_a_page(page: &str) -> Vec<Step> {
     let section = page.split(".SH EXAMPLES\n").nth(1).unwrap_or_default();
     let section = section.split("\n.SH ").next().unwrap_or_default();
@@ -131,7 +129,7 @@ fn of_a_page(page: &str) -> Vec<Step> {
     shown.flat_map(str::lines).map(|line| example(&plain(line))).collect()
 }
 
-/// Those of the manual, each of which stands for itself.
+/// The examples of all man pages. They are independent of each other.
 fn of_the_manual() -> Vec<Step> {
     let mut tree = cli::command();
     tree.build();
@@ -142,7 +140,7 @@ fn of_the_manual() -> Vec<Step> {
             found.extend(of_a_page(&page.contents));
         }
     }
-    // Once is enough.
+    // Remove duplicates.
     let mut seen = BTreeSet::new();
     found.retain(|step| seen.insert(step.command.clone()));
     found
@@ -155,25 +153,25 @@ pub(super) fn of_the_readme() -> Vec<Step> {
     files.iter().flat_map(|file| steps(&fs::read_to_string(top.join(file)).unwrap())).collect()
 }
 
-/// Which examples are typed at the same time.
+/// How an example is scheduled.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Lane {
-    /// Several of them, before all others.
+    /// In parallel, before the main sequence.
     Looks,
-    /// Several of them, beside all others.
+    /// In parallel, in the background.
     Stops,
-    /// One after the other, beside all others.
+    /// In order, in the background.
     Beside,
-    /// One after the other.
+    /// In order.
     Main,
 }
 
-/// What is typed around an example, and how it has to end.
+/// The setup, cleanup and expected result of an example.
 struct Plan<'a> {
     before: Vec<&'a str>,
     after: Vec<&'a str>,
     code: i32,
-    /// Another that is as good.
+    /// Another acceptable exit status.
     either: Option<i32>,
     lane: Lane,
     is_stopped: bool,
@@ -211,16 +209,17 @@ impl<'a> Plan<'a> {
     }
 }
 
-/// Where the examples are typed, and what was found there.
+/// Runs examples and collects their failures.
 struct Runner {
     lab: Lab,
     findings: Mutex<String>,
 }
 
-/// What is set for those that are typed beside others: whichever profile these make the current one.
+/// The environment of concurrent examples. It pins the profile, because the main sequence changes the current
+/// one.
 const OWN_PROFILE: &[(&str, &str)] = &[("EDITOR", "true"), ("DYNAMO_PROFILE", "dev")];
 
-/// What is set for the others.
+/// The environment of the main sequence.
 const PLAIN: &[(&str, &str)] = &[("EDITOR", "true")];
 
 impl Runner {
@@ -241,7 +240,7 @@ impl Runner {
         }
     }
 
-    /// `timeout` says 124 of what was still at it.
+    /// Runs a command under `timeout`, which exits 124 if the command was still running.
     fn stopped(&self, line: &str, settings: &[(&str, &str)]) -> Output {
         let told = "timeout -k 9 2 bash -c \"$EXAMPLE\"";
         self.typed(told, &[settings, &[("EXAMPLE", line)]].concat())
@@ -273,7 +272,7 @@ impl Runner {
         }
     }
 
-    /// So many of them at the same time.
+    /// Runs examples on a fixed number of threads.
     fn follow_several(&self, all: &[(&Step, Plan<'_>)], at_once: usize, settings: &[(&str, &str)]) {
         let next = AtomicUsize::new(0);
         thread::scope(|scope| {
@@ -288,7 +287,7 @@ impl Runner {
     }
 }
 
-/// What the manual shows, lane by lane.
+/// Runs the manual's examples according to their schedules.
 fn follow_the_manual(runner: &Runner, steps: Steps<'_>) {
     let (looks, steps) = of_lane(steps, Lane::Looks);
     let (stops, steps) = of_lane(steps, Lane::Stops);

@@ -9,7 +9,7 @@ use crate::site::own_network;
 
 const REDIS_PY: &str = "python3 -c 'import redis'";
 
-/// `settings` replaces the line `[gateway]` of its configuration.
+/// Starts a single node, with `settings` replacing the `[gateway]` line of its configuration.
 fn one_node(lab: &Lab, settings: &str) -> Cluster {
     let mut cluster = lab.dev(&["--nodes", "1", "--partitions", "16"]);
     let file = cluster.node(1).join("node.toml");

@@ -36,13 +36,13 @@ fn hints_drains_settings_and_revocation_work() {
     let stays = expect(&lab, 3, &["hint", "send", "--from", "node-1"]);
     assert!(stays.stderr.contains("for node-3: node-3 is down"), "{stays:?}");
 
-    // Both other owners have everything: what node-1 keeps can be given up, and nothing is lost.
+    // Both other owners have all the data, so dropping node-1's hints loses nothing.
     let line = ["hint", "drop", "--owner", "node-3", "--from", "node-1", "--confirm=node-3"];
     let given_up = expect(&lab, 0, &line);
     assert!(given_up.text().contains("done"), "{given_up:?}");
     let left = json(&lab, &["hint", "list", "--from", "node-1"]);
     assert_eq!(of_node_3(&left), 0, "{left}");
-    // What the dead node knows is missing.
+    // The result is partial without the dead node's log.
     let audit = expect(&lab, 3, &["audit", "list", "-o", "jsonl"]);
     assert!(audit.text().contains("drop hints for node"), "{audit:?}");
 

@@ -1,4 +1,5 @@
-//! The commands, typed against real clusters. One program, so that it is linked once and its tests wait side by side.
+//! End-to-end tests against real clusters. They form one binary, so that it is linked once and the tests run
+//! concurrently.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic in a test is a finding")]
 

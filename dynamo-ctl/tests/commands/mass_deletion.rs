@@ -1,4 +1,4 @@
-//! Who may delete many keys at once, and the traces that it leaves.
+//! Permissions and auditing of bulk deletes.
 
 use dynamo_testkit::Lab;
 

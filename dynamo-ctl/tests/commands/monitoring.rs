@@ -1,4 +1,4 @@
-//! The rules and the dashboard of `shared/packaging`, judged by a real Prometheus.
+//! Tests the alert rules and dashboard in `shared/packaging` with a real Prometheus.
 
 use std::fs;
 

@@ -1,4 +1,5 @@
-//! Machines that get other addresses, and machines that are copied: a node is who its certificate says, wherever it is, and only once.
+//! Address changes and cloned machines. A node is identified by its certificate at any address, and must run
+//! only once.
 
 use std::fs;
 use std::net::SocketAddr;
@@ -11,7 +12,7 @@ use serde_json::Value;
 
 const OVER: &str = "50s";
 
-/// A profile that knows one address.
+/// Switches to a profile with a single address.
 fn know_only(lab: &Lab, cluster: &Cluster, address: SocketAddr) {
     let certificates = cluster.directory().join("certificates");
     let (admin, ca) = (certificates.join("admin.pem"), certificates.join("ca.pem"));
@@ -21,7 +22,7 @@ fn know_only(lab: &Lab, cluster: &Cluster, address: SocketAddr) {
         .expect_code(0);
 }
 
-/// What was seen last where something was waited for.
+/// The last JSON document in the output of `--until`.
 fn last(told: &Output) -> Value {
     let values = serde_json::Deserializer::from_str(told.text()).into_iter::<Value>();
     values.map(Result::unwrap).last().unwrap()
@@ -50,7 +51,7 @@ fn all_members_come_back_under_other_addresses_and_serve_what_they_had() {
     let mut cluster = lab.dev(&[]);
     lab.ctl(&["put", "cart", "milk"]).expect_code(0);
     (1..=3).for_each(|node| cluster.terminate(node));
-    // The first is all that the others are told of.
+    // The first node is the only seed of the others.
     let first = cluster.relocate(1, &[]);
     for node in [2, 3] {
         cluster.relocate(node, &[first]);
@@ -91,7 +92,7 @@ fn one_member_comes_back_under_another_address_and_a_copy_of_it_does_not_start_b
     );
     is_well_at(&lab, cluster.addresses());
 
-    // Where the two do not reach each other, both run, and the other members hear them by turns.
+    // If the clone cannot reach the original, both run, and the other members hear from them alternately.
     cluster.freeze(3);
     let log = fs::File::create(copy.join("log")).unwrap();
     let mut twin = lab.command("dynamo-node");
@@ -203,7 +204,7 @@ fn a_machine_that_is_set_up_anew_under_its_old_name_takes_its_place_by_the_comma
     assert!(ids.len() == 2 && ids.contains(&id), "{ambiguous}");
     let newcomer = ids.into_iter().find(|other| *other != id).unwrap();
     assert!(lab.ctl(&["node", "show", id]).expect_code(0).text().contains("active"));
-    // The beginning of an id is enough.
+    // An id prefix is enough.
     let waits = lab.ctl(&["node", "show", &newcomer[..8]]).expect_code(0);
     assert!(waits.text().contains("waiting"), "{}", waits.text());
     let remedy = format!("--name node-3 --node-id {id} --out node-3`");
@@ -216,7 +217,7 @@ fn a_machine_that_is_set_up_anew_under_its_old_name_takes_its_place_by_the_comma
         let refused = lab.ctl(refused).expect_code(5).stderr;
         assert!(refused.contains(&remedy), "{refused}");
     }
-    // Whoever speaks of members means the member.
+    // Commands for members resolve the name to the member.
     lab.ctl(&["node", "weight", "node-3", "2"]).expect_code(0);
     let names = lab.ctl(&["node", "list", "-o", "name"]).expect_code(0);
     for name in names.text().lines() {

@@ -1,5 +1,5 @@
-//! Completions and manual pages as people get them: installed with one command, found by the real shells and by `man`, taken
-//! back with another. A shell that is not here is said not to have been tried.
+//! Installs completions and man pages, uses them from real shells and `man`, and uninstalls them. A missing
+//! shell is reported as skipped.
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
@@ -15,7 +15,7 @@ fn shell(lab: &Lab, line: &str) -> Output {
     lab.shell_in(lab.path(), line, &[])
 }
 
-/// What bash would show behind this line.
+/// The completions that bash offers for `line`.
 fn in_bash(lab: &Lab, line: &str) -> Vec<String> {
     let script = format!(
         "source \"$XDG_DATA_HOME/bash-completion/completions/dynamo-ctl\"; COMP_LINE={line:?}; \
@@ -25,7 +25,7 @@ fn in_bash(lab: &Lab, line: &str) -> Vec<String> {
     shell(lab, &script).expect_code(0).text().lines().map(str::to_owned).collect()
 }
 
-/// What fish would show behind this line, without what it is.
+/// The completions that fish offers for `line`, without descriptions.
 fn in_fish(lab: &Lab, line: &str) -> Vec<String> {
     let script = format!(
         "fish --no-config -c 'source $XDG_CONFIG_HOME/fish/completions/dynamo-ctl.fish; complete -C {line:?}'"
@@ -34,9 +34,9 @@ fn in_fish(lab: &Lab, line: &str) -> Vec<String> {
     shown.text().lines().map(|line| line.split('\t').next().unwrap_or_default().to_owned()).collect()
 }
 
-/// What zsh writes on its terminal when Tab is pressed behind this line, up to where this appears.
+/// Presses Tab after `line` in zsh, and waits until its terminal shows `wanted`.
 fn in_zsh(lab: &Lab, line: &str, wanted: &str) -> Output {
-    // The answer to 6 times 7 is no part of what is typed: when it appears, zsh has read its settings.
+    // The echoed input does not contain 42, so its appearance shows that zsh has finished the setup.
     let script = format!(
         "zmodload zsh/zpty\nzpty z 'TERM=dumb zsh -f -i'\n\
          zpty -w z 'PS1=; fpath=($XDG_DATA_HOME/zsh/site-functions $fpath); autoload -U compinit; \
@@ -56,7 +56,7 @@ fn files_below(folder: &Path) -> Vec<String> {
     files
 }
 
-/// Presses the key until the cluster has answered: nobody who types waits long for it, and it may be busy.
+/// Retries a completion until it matches, because a busy cluster can miss the short completion timeout.
 fn offered(press: impl Fn() -> Vec<String>, wanted: &[String]) {
     let mut last = Vec::new();
     await_until(PATIENCE, || {
@@ -115,7 +115,7 @@ fn what_is_installed_is_found_by_the_shells_and_by_man_and_goes_again() {
         }
     }
 
-    // Nobody answers any more: what was told last is still offered, and nothing is complained of.
+    // With the cluster down, cached names are still offered, and no error is shown.
     cluster.stop();
     offered(|| in_bash(&lab, "dynamo-ctl node leave "), &members);
     let silent =

@@ -1,4 +1,4 @@
-//! Repairs on real daemons: begun, followed, read back; and what a store brought back that nobody else has any more.
+//! Repair, verification and quarantine on a real cluster.
 
 use std::fs;
 use std::path::Path;
@@ -10,10 +10,10 @@ use serde_json::Value;
 
 use crate::book::Book;
 
-/// Longer than any of these tasks takes, on any machine.
+/// A generous timeout for repair tasks.
 const TASK_MAX: &str = "5m";
 
-/// Longer than anything here takes in the background, on any machine.
+/// A generous timeout for background work.
 pub(crate) const OVER: Duration = Duration::from_mins(3);
 
 fn expect(lab: &Lab, code: i32, line: &[&str]) -> Output {
@@ -77,11 +77,11 @@ fn replicas_are_compared_and_read_back_at_once_and_whoever_is_down_is_told() {
     expect(&lab, 3, &["repair", "quarantine", "list"]);
 }
 
-/// Everything that is deleted goes as soon as may be.
+/// Settings that purge tombstones as early as possible.
 pub(crate) const REAPS_SOON: &str =
     "[core]\nrequest_timeout_max_ms = 4000\nreap_after_ms = 4500\nreap_interval_ms = 500\n";
 
-/// A copy of a folder, in place of what is there.
+/// Replaces the directory `to` with a copy of `from`.
 pub(crate) fn copy(from: &Path, to: &Path) {
     if to.exists() {
         fs::remove_dir_all(to).unwrap();
@@ -90,7 +90,7 @@ pub(crate) fn copy(from: &Path, to: &Path) {
     assert!(copied.success());
 }
 
-/// How many records all nodes hold together.
+/// The total number of records on all nodes.
 pub(crate) fn records(lab: &Lab) -> u64 {
     let status = lab.ctl(&["status", "-o", "json", "--timeout", "10s"]);
     let status: Value = serde_json::from_slice(&status.stdout).unwrap();
@@ -123,7 +123,7 @@ fn what_only_an_old_copy_of_a_store_has_is_set_aside_and_put_back_or_forgotten_b
     expect(&lab, 0, &["delete", "unwanted"]);
     assert!(await_until(OVER, || records(&lab) == 3), "not reaped: {:?}", lab.ctl(&["repair", "status"]));
 
-    // The disk is lost, and an old copy of it is brought back.
+    // Restore the node from an old copy of its disk.
     cluster.kill9(1);
     copy(&copied, &data);
     cluster.restart(1);

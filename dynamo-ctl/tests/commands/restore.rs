@@ -1,4 +1,4 @@
-//! Restores beside live writes and from damaged backups.
+//! Restores with concurrent writes, and from corrupt backups.
 
 use std::fs;
 
@@ -43,7 +43,7 @@ fn concurrent_writes_win_against_restore_and_import() {
     }
     for (bucket, load) in [("one", "restore b -b default --into"), ("two", "import old --if-absent -b")] {
         ctl(&lab, 0, &format!("bucket set {bucket} --create --conflicts lww"));
-        // Both take the keys in the same order, so they meet often.
+        // Both process the keys in the same order, so they race often.
         ctl(
             &lab,
             0,
@@ -88,7 +88,7 @@ fn the_same_siblings_come_back_whatever_the_settings_have_become() {
         assert_eq!(versions(&lab, copy), versions(&lab, "default"), "{setting}");
         assert_eq!(limits(copy), limits("default"));
     }
-    // As an interrupted restore leaves it.
+    // Simulate the settings that an interrupted restore leaves.
     run(&lab, &["bucket set lww --siblings-max 4096 --value-max 1MiB", "restore b -b default --into lww"]);
     assert_eq!(limits("lww"), "[8,2]\n");
 
@@ -136,7 +136,7 @@ fn the_intact_parts_of_a_damaged_backup_are_restored() {
     let slice = slices.find(|slice| slice["layers"][1].is_object()).unwrap();
     let keys = slice["keys"].as_u64().unwrap();
 
-    // The layer above a damaged one is still right. The one below it has a stale k1.
+    // The layer above a corrupt one is still valid. The layer below it has a stale k1.
     for (layer, copy, lost) in [(0, "base", keys - 1), (1, "top", keys)] {
         let file = format!("{copy}/layers/{}.jsonl.gz", slice["layers"][layer]["hash"].as_str().unwrap());
         disk::copy_folder(&lab.path().join("b"), &lab.path().join(copy));
@@ -166,7 +166,7 @@ fn restore_does_not_guess_between_series() {
     run(&old, &["backup cat b -b default --key k", "backup cat b -b carts --key later"]);
     drop(cluster);
 
-    // The timer backs up the empty replacement.
+    // A scheduled backup runs on the empty replacement cluster.
     let _cluster = new.dev(&["--partitions", "16"]);
     ctl(&new, 0, "backup create b");
     for line in ["restore b", "restore b -b default", "restore b --backup 20", "backup cat b"] {

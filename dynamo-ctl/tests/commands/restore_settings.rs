@@ -94,7 +94,7 @@ fn data_that_its_settings_would_now_refuse_is_restored() {
     assert_eq!(ctl(&new, 0, "restore b --dry-run").stderr, "");
 
     run(&old, &["delete -b shop cart", "delete -b shop large"]);
-    // As an interrupted restore leaves them.
+    // Simulate the settings that an interrupted restore leaves.
     run(
         &old,
         &[

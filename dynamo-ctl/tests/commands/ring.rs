@@ -1,4 +1,4 @@
-//! The ring changes under an operator's hand: staged, planned, committed and watched, against real daemons.
+//! Staging, planning, committing and watching ring changes on a real cluster.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read};
@@ -7,7 +7,7 @@ use std::process::{Child, Stdio};
 use dynamo_testkit::{Cluster, Lab, Output, await_until, patience::PATIENCE};
 use serde_json::Value;
 
-/// Longer than any of these operations takes, on any machine.
+/// A generous timeout for ring changes.
 const OVER: &str = "10m";
 
 fn expect(lab: &Lab, code: i32, line: &[&str]) -> Output {
@@ -21,14 +21,14 @@ fn json(lab: &Lab, line: &[&str]) -> Value {
     serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{error}: {output:?}"))
 }
 
-/// Where a node stands; nothing where it is not known.
+/// A node's membership status, or `None` if it is not listed.
 fn status(lab: &Lab, name: &str) -> Option<String> {
     let nodes = json(lab, &["node", "list", "--all"]);
     let node = nodes["items"].as_array().unwrap().iter().find(|node| node["name"] == name)?;
     node["status"].as_str().map(str::to_owned)
 }
 
-/// A small cluster, and one node more that waits.
+/// Starts three members and a pending node.
 fn with_a_node_that_waits(lab: &Lab) -> Cluster {
     let mut cluster = lab.dev(&["--partitions", "16"]);
     assert_eq!(cluster.add(None), 4);
@@ -37,7 +37,7 @@ fn with_a_node_that_waits(lab: &Lab) -> Cluster {
     cluster
 }
 
-/// Commits, with consent. On a busy machine a node may miss an answer, and be in the way for a moment: then once more.
+/// Commits with `--yes`. Retries if a node is briefly unreachable, which happens on a busy machine.
 pub(crate) fn commit_with(lab: &Lab, arguments: &[&str]) -> Output {
     let line = [&["plan", "commit", "--yes"], arguments].concat();
     let mut output = None;
@@ -50,12 +50,12 @@ pub(crate) fn commit_with(lab: &Lab, arguments: &[&str]) -> Output {
     output.unwrap().expect_code(0)
 }
 
-/// Commits what is staged; the operation that carries it out.
+/// Commits the staged changes and returns the operation id.
 fn commit(lab: &Lab) -> String {
     commit_with(lab, &["-o", "name"]).text().trim().to_owned()
 }
 
-/// The plan of what is staged, when nobody is in the way for a moment.
+/// Waits until the staged plan has no blockers, and returns it.
 fn free_plan(lab: &Lab) -> Value {
     let mut plan = Value::Null;
     let is_free = || {
@@ -183,14 +183,14 @@ fn a_plan_is_committed_only_as_it_was_read_and_travels_as_a_file() {
     expect(&lab, 4, &["plan", "show"]);
 }
 
-/// A tool that waits, and what it says on the way.
+/// A running `op wait` and its standard error.
 struct Waiting {
     child: Child,
     said: BufReader<std::process::ChildStderr>,
 }
 
 impl Waiting {
-    /// It has begun to wait when this returns: the first of its lines was read.
+    /// Returns once the command has printed its first progress line.
     fn start(lab: &Lab, operation: &str) -> Self {
         let mut command = lab.command("dynamo-ctl");
         command.args(["op", "wait", operation, "--progress", "plain", "--timeout", OVER]);
@@ -202,7 +202,7 @@ impl Waiting {
         Self { child, said }
     }
 
-    /// Its exit code, and the rest of what it said.
+    /// Waits for the exit status and the rest of standard error.
     fn finish(mut self) -> (i32, String) {
         let mut rest = String::new();
         self.said.read_to_string(&mut rest).unwrap();
@@ -255,7 +255,7 @@ fn whoever_watches_may_go_and_whoever_is_asked_may_die_and_the_operation_goes_on
         assert!(said.contains(&format!("follow it with `dynamo-ctl op wait {operation}`")), "{said}");
     }
 
-    // Everybody whom the tool could ask dies once, one after the other.
+    // Restart, in turn, every node that the tool could be polling.
     let waiting = Waiting::start(&lab, &operation);
     for number in 1..=3 {
         cluster.kill9(number);

@@ -1,4 +1,4 @@
-//! Files that people have saved: whatever the editor, the shell or the spreadsheet made of them, the tool reads the same.
+//! Input files in the encodings and line endings that editors, shells and spreadsheets produce.
 
 use std::fs;
 
@@ -11,7 +11,7 @@ fn expect(lab: &Lab, code: i32, line: &[&str]) -> Output {
     output
 }
 
-/// A text as Windows saves it: with a mark and CRLF, with an empty line at the end, and as what it calls Unicode.
+/// Encodes text as Windows does, in UTF-8 and UTF-16: with a byte order mark, CRLF and a trailing empty line.
 fn as_windows_saves_it(text: &str) -> [Vec<u8>; 2] {
     let marked = ["\u{feff}", &text.replace('\n', "\r\n"), "\r\n"].concat();
     let utf16 = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
@@ -33,7 +33,7 @@ fn lists_contexts_and_plans_are_read_however_they_were_saved() {
         assert_eq!(expect(&lab, 0, &["conflict", "list", "-o", "name"]).text(), "");
     }
 
-    // A title, a header and a blank at the end of a line are no keys, and whoever wrote them is told.
+    // A header and a key with a trailing space match no keys, and are reported.
     expect(&lab, 0, &["put", "one", "bread"]);
     fs::write(&file, "key\none\nthree \n").unwrap();
     let told = expect(&lab, 3, &["conflict", "resolve", "--from", "file", "--newest", "--yes", "-o", "json"]);

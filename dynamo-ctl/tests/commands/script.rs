@@ -1,4 +1,4 @@
-//! What scripts rely on: exit codes that stop them, pipes that may be closed, and profiles that are not changed by mistake.
+//! Behaviour that scripts rely on: exit statuses, closed pipes and protected profiles.
 
 #![allow(
     clippy::unwrap_used,
@@ -11,7 +11,7 @@ use std::fs;
 
 use dynamo_testkit::{Lab, Output};
 
-/// Runs a script that has `ctl` for the tool.
+/// Runs a shell script in which `ctl` calls `dynamo-ctl`.
 fn script(lab: &Lab, text: &str) -> Output {
     lab.shell(&format!("ctl() {{ '{}' \"$@\"; }}\n{text}", lab.bin("dynamo-ctl").display()))
 }
@@ -21,7 +21,7 @@ fn a_script_can_rely_on_what_it_is_told() {
     let lab = Lab::new();
     let mut cluster = lab.dev(&["--partitions", "16"]);
 
-    // A script that stops at the first command that fails gets to its end if and only if everything was done.
+    // A `set -e` script completes if and only if every command did its work.
     let whole = script(
         &lab,
         "set -eu\n\
@@ -57,7 +57,7 @@ fn a_script_can_rely_on_what_it_is_told() {
         assert_eq!((stopped.code, stopped.text()), (code, ""), "{line}: {stopped:?}");
     }
 
-    // Whoever stops reading is told nothing: it is a quiet end.
+    // A closed pipe ends the command silently, with status 0.
     for line in [
         "keys",
         "status",
@@ -80,7 +80,7 @@ fn a_script_can_rely_on_what_it_is_told() {
         assert_eq!(closed.text(), "0\n", "{line}: {closed:?}");
     }
 
-    // A protected profile is changed where it is spelled out, and read as any other.
+    // A protected profile allows reads, but changes require an explicit `--profile`.
     let config = lab.config_home().join("dynamo/config.toml");
     let text = fs::read_to_string(&config).unwrap();
     fs::write(&config, text.replace("[profile.dev]\n", "[profile.dev]\nprotected = true\n")).unwrap();
@@ -106,11 +106,11 @@ fn a_script_can_rely_on_what_it_is_told() {
     lab.ctl(&["--profile", "dev", "put", "stock:2", "--update", "7"]).expect_code(0);
     assert_eq!(lab.ctl(&["get", "stock:2"]).expect_code(0).text(), "7");
 
-    // Whichever of a profile's nodes answers will do.
+    // Any responding node of the profile is enough.
     cluster.kill9(1);
     assert_eq!(lab.ctl(&["get", "stock:2"]).expect_code(0).text(), "7");
 
-    // What is wrong with the file is named with its line.
+    // Configuration errors include the line number.
     let good = lab.ctl(&["config", "check"]).expect_code(0);
     assert!(good.text().contains("1 profile, no problems"), "{}", good.text());
     let text = fs::read_to_string(&config).unwrap();

@@ -1,7 +1,5 @@
-//! Machine output only grows: the fields of every command's JSON, and their types, against a real cluster; and what looks at a
-//! cluster as a whole, while a node dies and comes back.
-//!
-//! `shapes.json` is the book of what there was.
+//! Checks that machine output only gains fields, by comparing every command's JSON with `shapes.json` on a
+//! real cluster. Also covers the monitoring commands while a node fails and recovers.
 
 use std::fs;
 
@@ -10,10 +8,10 @@ use dynamo_testkit::{Cluster, Lab, Output, await_until, patience::PATIENCE};
 
 use crate::book::Book;
 
-/// Longer than anything here takes, on any machine.
+/// A generous timeout for anything in this test.
 const OVER: &str = "10m";
 
-/// What other tests look at, which get into a state where there is something to be seen.
+/// Commands covered by other tests, which set up the state that they need.
 const ELSEWHERE: [&str; 6] = [
     "client list",
     "client errors",
@@ -23,7 +21,7 @@ const ELSEWHERE: [&str; 6] = [
     "repair quarantine drop",
 ];
 
-/// Commands whose result is words, a file, or another program's input, and why that is so.
+/// Commands without an entry in `shapes.json`, and the reason for each.
 const WITHOUT: [(&str, &str); 8] = [
     ("backup cat", "its lines are those of `export`"),
     ("metrics", "its result is for Prometheus"),
@@ -35,7 +33,7 @@ const WITHOUT: [(&str, &str); 8] = [
     ("node replace", "it writes what `node remove` writes, which begins in the same way and ends the same"),
 ];
 
-/// Every command, the words of each.
+/// Collects the full name of every subcommand.
 fn commands(command: &clap::Command, path: &str, found: &mut Vec<String>) {
     for below in command.get_subcommands() {
         let path = format!("{path} {}", below.get_name()).trim().to_owned();
@@ -65,7 +63,7 @@ fn expect(lab: &Lab, code: i32, line: &[&str]) -> Output {
     lab.ctl(line).expect_code(code)
 }
 
-/// What was made beforehand: values, siblings, deletions, a bucket, and a node that waits.
+/// Writes the test data: plain values, siblings and a key to delete.
 fn prepare(lab: &Lab) {
     for number in 0..20 {
         expect(lab, 0, &["put", &format!("cart:{number}"), "milk"]);
@@ -134,7 +132,7 @@ fn types(lab: &Lab, book: &mut Book) {
     book.note_lines("export", &expect(lab, 0, &["export", "--bucket", "shop"]));
 }
 
-/// Many keys at once.
+/// Bulk commands and tokens.
 fn pipes(lab: &Lab, book: &mut Book) {
     let exported = expect(lab, 0, &["export", "--prefix", "cart:"]);
     book.note_lines("export", &exported);
@@ -215,7 +213,7 @@ fn looking(lab: &Lab, book: &mut Book) {
     expect(lab, 0, &["node", "drain", "node-2", "--undo"]);
 }
 
-/// What was asked is remembered a second later.
+/// Requests appear in the latency samples a second later.
 fn latency(lab: &Lab, book: &mut Book) {
     let all = "([.items[] | select(.by == \"all\").count] | add) >= 40";
     expect(lab, 0, &["latency", "--until", all, "--timeout", OVER]);
@@ -232,7 +230,7 @@ fn latency(lab: &Lab, book: &mut Book) {
     );
 }
 
-/// A change of the ring, which stands still until transfers are let go.
+/// Ring changes, with transfers paused so that the running operation can be inspected.
 fn changes(lab: &Lab, book: &mut Book) {
     book.note(lab, "node weight", 0, &["node", "weight", "node-3", "2"]);
     book.note(lab, "node zone", 0, &["node", "zone", "node-3", "rack-b", "--new"]);
@@ -261,7 +259,7 @@ fn changes(lab: &Lab, book: &mut Book) {
     book.note(lab, "transfer list", 0, &["transfer", "list"]);
     book.note(lab, "op cancel", 0, &["op", "cancel", &operation(lab)]);
     expect(lab, 14, &["op", "wait", "--timeout", OVER, "--progress", "none"]);
-    // It has to find out first that it waits again.
+    // The node must first learn that it is pending again.
     let waits = "any(.items[]; .name == \"node-4\" and .status == \"waiting\")";
     expect(lab, 0, &["node", "list", "--all", "--until", waits, "--timeout", OVER]);
     expect(lab, 0, &["node", "join", "node-4"]);
@@ -276,7 +274,7 @@ fn operation(lab: &Lab) -> String {
     expect(lab, 0, &["op", "list", "-o", "name"]).text().lines().next().unwrap().to_owned()
 }
 
-/// The codes of what the doctor finds, once this one is among them.
+/// Waits until `doctor` reports `code`, and returns the codes of all findings.
 fn codes(lab: &Lab, code: &str) -> Vec<String> {
     let found = format!("[.items[].code] | index(\"{code}\") != null");
     let filter = ".items[].code";
@@ -284,11 +282,11 @@ fn codes(lab: &Lab, code: &str) -> Vec<String> {
     told.text().lines().map(str::to_owned).collect()
 }
 
-/// Four members, one of which dies and comes back.
+/// One of four members fails and recovers.
 fn a_death(lab: &Lab, cluster: &mut Cluster, book: &mut Book) {
     expect(lab, 0, &["health", "--until", ".health == \"healthy\"", "--timeout", OVER]);
     cluster.kill9(3);
-    // At first it only "has not answered".
+    // The finding becomes critical only after a while.
     expect(
         lab,
         0,
@@ -315,7 +313,7 @@ fn a_death(lab: &Lab, cluster: &mut Cluster, book: &mut Book) {
     expect(lab, 0, &["health", "--until", ".health == \"healthy\"", "--timeout", OVER]);
 }
 
-/// What is written meanwhile is kept for it by others.
+/// Writes during the outage create hints for the down node.
 fn hints(lab: &Lab, book: &mut Book) {
     for number in 0..20 {
         expect(lab, 0, &["put", &format!("cart:{number}"), "bread", "--update"]);
@@ -337,7 +335,7 @@ fn hints(lab: &Lab, book: &mut Book) {
     expect(lab, 0, &["plan", "clear"]);
 }
 
-/// A bucket of which every owner has to answer has no quorum now.
+/// A bucket that requires all owners has no quorum during the outage.
 fn refusals(lab: &Lab, book: &mut Book) {
     expect(lab, 0, &["bucket", "set", "whole", "--create", "--r", "3", "--w", "3", "--strict"]);
     let health = book.note(lab, "health", 11, &["health", "--bucket", "whole"]);
@@ -356,7 +354,7 @@ fn machine_output_only_grows_and_a_death_is_told() {
     pipes(&lab, &mut book);
     looking(&lab, &mut book);
     latency(&lab, &mut book);
-    // Nothing overlaps in that bucket, which is worth a note and no more.
+    // The quorums of `carts` do not overlap, which is only a note.
     let notes = codes(&lab, "no-overlap");
     assert!(!notes.iter().any(|code| code == "down"), "{notes:?}");
     book.note(&lab, "bucket delete", 0, &["bucket", "delete", "carts", "--confirm=carts"]);

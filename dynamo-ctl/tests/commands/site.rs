@@ -1,7 +1,7 @@
-//! The machines of the manual pages, on which every command of a page is typed as it stands there.
+//! Emulates the machines in the man pages, so that their commands run as written.
 //!
-//! What is put in place of the page's own: the addresses 192.0.2.x are addresses of this machine's loopback, `/etc`
-//! and `/var` of each machine are folders of a temporary home, `scp` copies between those, and `systemctl` knows the nodes.
+//! Addresses in 192.0.2.x map to loopback, and each machine's `/etc` and `/var` to temporary directories.
+//! Stubs replace `scp` and `systemctl`.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -11,7 +11,7 @@ use dynamo_testkit::patience::PATIENCE;
 use dynamo_testkit::transcript::Step;
 use dynamo_testkit::{Lab, Output, await_until, is_alive};
 
-/// The machines of the page, and the last number of their address.
+/// Each machine and the last octet of its address.
 const MACHINES: [(&str, Option<u8>); 6] =
     [("admin", None), ("a", Some(1)), ("b", Some(2)), ("c", Some(3)), ("d", Some(4)), ("e", Some(5))];
 
@@ -20,13 +20,12 @@ pub(crate) struct Site {
     network: String,
 }
 
-/// How many sites this program has made: each has a network of its own.
+/// The number of networks that this process has allocated.
 static SITES: AtomicU32 = AtomicU32::new(0);
 
-/// What packagers get.
 pub(crate) const PACKAGING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../shared/packaging");
 
-/// The first three numbers of addresses that nobody else on this machine uses.
+/// The first three octets of a loopback network that no other test uses.
 pub(crate) fn own_network() -> String {
     let number = std::process::id().wrapping_mul(8).wrapping_add(SITES.fetch_add(1, Relaxed));
     let [.., high, low] = number.to_be_bytes();
@@ -34,7 +33,7 @@ pub(crate) fn own_network() -> String {
 }
 
 impl Site {
-    /// Machines with nothing on them.
+    /// Creates the empty machines.
     pub(crate) fn new() -> Self {
         let lab = Lab::new();
         for (machine, _) in MACHINES {
@@ -42,7 +41,7 @@ impl Site {
         }
         let bin = lab.path().join("bin");
         fs::create_dir(&bin).unwrap();
-        // Over there is a folder here, and the node of a machine is the one that was started in its folder.
+        // Each machine is a local directory, and `node.pid` in it identifies its node.
         for (program, line) in [
             ("chown", "true"),
             ("scp", "exec cp -p \"$@\""),
@@ -54,7 +53,7 @@ impl Site {
         Self { lab, network: own_network() }
     }
 
-    /// The command as it is typed here.
+    /// Rewrites the paths and addresses in a command to their local equivalents.
     fn typed(&self, step: &Step) -> String {
         let root = |machine: &str| self.lab.path().join(machine).display().to_string();
         let mut command = step.command.clone();
@@ -71,7 +70,7 @@ impl Site {
         command.replace("192.0.2.", &format!("{}.", self.network))
     }
 
-    /// Types a command, and looks whether it ends and says what the page has it say.
+    /// Runs a command, and checks its exit status and output against the page.
     pub(crate) fn follow(&self, step: &Step) {
         match step.command.as_str() {
             "systemctl restart dynamo-node" => return self.restart(&step.machine),
@@ -86,7 +85,7 @@ impl Site {
             assert_eq!(output.text().lines().collect::<Vec<_>>(), step.output, "{}", told());
         }
         assert_eq!(output.code, step.code, "{}", told());
-        // Whoever types does not type the next command within a millisecond.
+        // Wait for the command to take effect, as it would before a person types the next one.
         if step.command.starts_with("dynamo-node run") {
             let folder = self.lab.path().join(&step.machine).join("var/lib/dynamo");
             self.wait(|| fs::read_dir(&folder).is_ok_and(|mut entries| entries.next().is_some()));
@@ -96,7 +95,7 @@ impl Site {
         }
     }
 
-    /// Ends the node of a machine, and starts it again as the page did.
+    /// Restarts a machine's node with the command from the page.
     pub(crate) fn restart(&self, machine: &str) {
         self.stop(machine);
         self.start(machine);
@@ -116,7 +115,7 @@ impl Site {
     fn run(&self, step: &Step) -> Output {
         let folder = self.lab.path().join(&step.machine);
         let typed = self.typed(step);
-        // What runs in a terminal of its own is left alone there.
+        // The page runs nodes in their own terminals, so run them in the background.
         let line = if step.command.starts_with("dynamo-node run") {
             format!("{typed} >>node.log 2>&1 </dev/null & echo $! >node.pid")
         } else {
@@ -129,7 +128,7 @@ impl Site {
         assert!(await_until(PATIENCE, is_so), "{}", self.logs());
     }
 
-    /// How often the node of a machine has taken over new certificates.
+    /// How often a machine's node has reloaded its certificates.
     fn reloads(&self, machine: &str) -> usize {
         self.log(machine).matches("certificates reloaded").count()
     }

@@ -1,4 +1,4 @@
-//! What surrounds the tool: variables that are empty or wrong, and a standard output that takes nothing.
+//! Empty or invalid environment variables, and an unwritable standard output.
 
 use dynamo_testkit::{Lab, Output};
 
@@ -6,7 +6,7 @@ fn shell(lab: &Lab, line: &str, variables: &[(&str, &str)]) -> Output {
     lab.shell_in(lab.path(), line, variables)
 }
 
-/// Compose files, unit files and build systems write empty variables all the time.
+/// Compose files, unit files and build systems often set empty variables.
 #[test]
 fn an_empty_variable_is_none() {
     let lab = Lab::new();

@@ -1,4 +1,4 @@
-//! The systemd unit: with it a machine comes back from a power cut, and nobody has to be there.
+//! Checks that the systemd unit recovers a node after a power failure, without an operator.
 
 use std::fs;
 use std::os::unix::net::UnixDatagram;
@@ -11,7 +11,7 @@ use dynamo_testkit::{Lab, await_until};
 use dynamo_transport::{Authority, Subject, Window};
 use shared::id::{ClusterId, NodeId};
 
-/// What systemd reads.
+/// The text of a systemd unit.
 struct Unit(&'static str);
 
 impl Unit {
@@ -21,8 +21,8 @@ impl Unit {
         self.0.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='))
     }
 
-    /// Whether a node that ended so is started again, however often that was so before: as systemd.service(5) and
-    /// systemd.unit(5) have it.
+    /// Whether systemd always restarts a node after this exit status, according to systemd.service(5) and
+    /// systemd.unit(5).
     fn starts_again_after(&self, code: i32) -> bool {
         let is_wanted = match self.value("Restart") {
             Some("always") => true,
@@ -36,7 +36,7 @@ impl Unit {
     }
 }
 
-/// A node's folder, as the manual makes it.
+/// A node's directory, laid out as in the manual.
 struct Machine {
     lab: Lab,
     authority: Authority,
@@ -62,12 +62,12 @@ impl Machine {
         path
     }
 
-    /// How a start ends that cannot succeed now.
+    /// Runs a node that is expected to fail at startup, and returns its exit status.
     fn code(&self, config: &Path) -> i32 {
         self.lab.run("dynamo-node", &["run", "--config", config.to_str().unwrap()]).code
     }
 
-    /// A start that succeeds.
+    /// Starts a node and waits for its pid file.
     fn start(&self, config: &Path) -> Child {
         let mut node = self.lab.command("dynamo-node");
         node.args(["run", "--config", config.to_str().unwrap()]).stdin(Stdio::null()).stderr(Stdio::null());
@@ -77,7 +77,7 @@ impl Machine {
     }
 }
 
-/// A certificate of a day that begins in so many hours.
+/// A one-day validity period that starts in `hours`.
 fn valid_in(hours: u64) -> Window {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
     let not_before = now - 60 + hours * 3600;
@@ -93,7 +93,7 @@ fn what_passes_by_itself_after_a_power_cut_does_not_keep_a_node_down() {
     // The network has not given the machine its address yet.
     let code = machine.code(&machine.config("192.0.2.77:7400", valid_in(0)));
     assert!(code == 4 && unit.starts_again_after(code), "{code}");
-    // A process that is on its way out still has the folder.
+    // The previous process still holds the lock on the data directory.
     let config = machine.config("127.0.0.1:0", valid_in(0));
     let mut before = machine.start(&config);
     let code = machine.code(&config);
@@ -108,7 +108,7 @@ fn a_node_tells_systemd_how_it_is_and_logs_in_json() {
     let mut cluster = lab.dev(&["--partitions", "16"]);
     let (path, config) = (lab.path().join("notify"), cluster.node(1).join("node.toml"));
     let systemd = UnixDatagram::bind(&path).unwrap();
-    // Read all the time: a full socket would hold the node up.
+    // Read continuously, because a full socket would block the node.
     let (heard, messages) = std::sync::mpsc::channel();
     std::thread::spawn(move || {
         let mut buffer = [0; 4096];

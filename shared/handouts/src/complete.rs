@@ -6,61 +6,59 @@ use std::ffi::OsStr;
 
 use clap::{Arg, Command, ValueHint};
 
-/// Something that may be typed.
+/// A completion candidate.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Candidate {
-    /// The whole word.
+    /// The complete word, including the typed prefix.
     pub word: String,
-    /// What it is, in one line; empty where the word says so itself.
+    /// A one-line description, which may be empty.
     pub about: String,
 }
 
 impl Candidate {
-    /// A word and what it is.
     pub fn new(word: impl Into<String>, about: impl Into<String>) -> Self {
         Self { word: word.into(), about: about.into() }
     }
 }
 
-/// What may be typed at some place.
+/// The result of a completion.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
-    /// One of these words.
     Words(Vec<Candidate>),
-    /// A file, which shells know better; behind so many bytes of the word.
+    /// A file path that starts at this byte offset in the word. The shell completes it.
     File(usize),
-    /// A folder, likewise.
+    /// Like `File`, for a directory.
     Folder(usize),
 }
 
-/// A value that is being typed.
+/// The argument value being completed, and its context.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Wanted<'a> {
-    /// The commands, without the program: `["node", "join"]`.
+    /// The subcommand path without the program name, such as `["node", "join"]`.
     pub path: Vec<&'a str>,
     /// The argument's id.
     pub argument: &'a str,
-    /// What the argument's value is called: `NODE`.
+    /// The argument's value name, such as `NODE`.
     pub value: &'a str,
-    /// Options that were given before, with their values.
+    /// The preceding options and their values.
     pub given: Vec<(&'a str, &'a str)>,
-    /// What is typed of it so far.
+    /// The part of the value typed so far.
     pub begun: &'a str,
-    /// The words that stand in the places before it; of an option's list those that are in it already.
+    /// The preceding positional arguments or, for a list option, the preceding list items.
     pub before: Vec<&'a str>,
 }
 
 impl Wanted<'_> {
-    /// The value that an option was given before.
+    /// The last value given for an option.
     pub fn given(&self, argument: &str) -> Option<&str> {
         self.given.iter().rev().find(|(known, _)| *known == argument).map(|(_, value)| *value)
     }
 }
 
-/// Who knows values that have to be asked for; `None`: nothing is known of this one.
+/// Supplies dynamic candidates. Returns `None` for arguments that it does not handle.
 pub type Knows<'k> = &'k mut dyn FnMut(&Wanted<'_>) -> Option<Vec<Candidate>>;
 
-/// How far the words that were typed have been read.
+/// The parser state after the words typed so far.
 struct Reading<'a> {
     command: &'a Command,
     path: Vec<&'a str>,
@@ -71,7 +69,7 @@ struct Reading<'a> {
     only_positionals: bool,
 }
 
-/// What may be typed in place of `begun`, behind these words, of which the first is the program.
+/// Completes the partial word `begun`. `words` are the preceding words, starting with the program name.
 pub fn answer(tree: &Command, words: &[String], begun: &str, knows: Knows<'_>) -> Answer {
     let mut reading = Reading {
         command: tree,
@@ -132,7 +130,8 @@ impl<'a> Reading<'a> {
         }
     }
 
-    /// The option of a cluster of short ones (`-0ojson`) that takes a value, and what stands behind it.
+    /// Finds the option that takes a value in a group of short options, such as `-0ojson`, and returns it
+    /// with its value.
     fn short_with_value<'w>(&self, word: &'w str) -> Option<(&'a Arg, &'w str)> {
         word.char_indices().skip(1).find_map(|(at, short)| {
             let option = self.option(|option| option.get_short() == Some(short))?;
@@ -203,7 +202,7 @@ impl<'a> Reading<'a> {
         wanted.into_iter().map(|(word, option)| Candidate::new(word, summary(option.get_help()))).collect()
     }
 
-    /// The values of the argument that stands in this place; `None`: nothing does.
+    /// Completes the next positional argument. Returns `None` if the command takes no more.
     fn positional(&self, begun: &str, knows: Knows<'_>) -> Option<Answer> {
         let positionals: Vec<&Arg> = self.command.get_positionals().collect();
         let here = positionals.get(self.before.len());
@@ -211,8 +210,8 @@ impl<'a> Reading<'a> {
         here.or(last).map(|argument| self.values(argument, "", begun, knows))
     }
 
-    /// The values of an argument. Of one that is called `NODE,...` there is a list, whose last is being typed; of one that is
-    /// called `NODE|all`, `all` is a value as well.
+    /// Completes an argument's value. A value name such as `NODE,...` marks a list, whose last item is
+    /// completed. One such as `NODE|all` adds the literal `all`.
     fn values(&self, argument: &Arg, prefix: &str, begun: &str, knows: Knows<'_>) -> Answer {
         let called = argument.get_value_names().unwrap_or_default();
         let called = called.first().map_or("", |name| name.as_str());
@@ -257,7 +256,7 @@ fn long_names(option: &Arg) -> impl Iterator<Item = &str> {
     option.get_long_and_visible_aliases().into_iter().flatten()
 }
 
-/// Whether the word behind an option is its value: not where the value is optional and comes with an equals sign.
+/// Whether an option takes the next word as its value. An option that requires `=` does not.
 fn wants_a_word(option: &Arg) -> bool {
     option.get_action().takes_values() && !option.is_require_equals_set()
 }
@@ -278,7 +277,7 @@ fn summary(help: Option<&clap::builder::StyledStr>) -> String {
     help.lines().next().unwrap_or_default().to_owned()
 }
 
-/// Whether a command line asks for this rather than for a command: `dynamo-ctl __complete ...`.
+/// Whether a command line is a completion request: `dynamo-ctl __complete ...`.
 pub fn is_asked_for(arguments: &[impl AsRef<OsStr>]) -> bool {
     arguments.get(1).is_some_and(|argument| argument.as_ref() == crate::script::VERB)
 }
@@ -315,7 +314,7 @@ mod tests {
         tree
     }
 
-    /// What may be typed at the end of this line.
+    /// Completes the end of `line`.
     fn at(line: &str) -> Answer {
         let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
         let (begun, before) = words.split_last().unwrap();

@@ -10,16 +10,17 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Command};
 
-/// What a command line and the environment say together. The program's name comes first.
+/// Parses the command line together with the environment. `arguments` starts with the program name.
 pub fn matches(command: impl Fn() -> Command, arguments: &[OsString]) -> Result<ArgMatches, clap::Error> {
     let is_set = |name: &OsStr| std::env::var_os(name).is_some();
     if !variables(&command()).iter().any(|name| is_set(name)) {
         return command().try_get_matches_from(arguments);
     }
-    // The command line alone first: what is wrong there is no variable's fault, and what it says no variable is asked for.
+    // Parse without variables first, so that they are not blamed for invalid flags, and to learn which ones
+    // flags override.
     let alone = match with_variables(command(), &|_, _| false).try_get_matches_from(arguments) {
         Ok(alone) => alone,
-        // Help names the variables.
+        // The help must list the variables.
         Err(error) if error.kind() == ErrorKind::DisplayHelp => {
             return command().try_get_matches_from(arguments);
         }
@@ -34,8 +35,8 @@ pub fn matches(command: impl Fn() -> Command, arguments: &[OsString]) -> Result<
     matches.map_err(|error| named(&mut both, &error).unwrap_or(error))
 }
 
-/// Whether a stream gets colour: `NO_COLOR` forbids it unless it is empty, `CLICOLOR_FORCE` wants it unless it is empty or 0, and
-/// otherwise terminals get it that have any.
+/// Whether to use colour. A nonempty `NO_COLOR` disables it. Otherwise `CLICOLOR_FORCE` enables it unless it
+/// is empty or 0. By default, only colour terminals get it.
 pub fn has_colour(is_terminal: bool, variable: impl Fn(&str) -> Option<String>) -> bool {
     let said = |name: &str| variable(name).filter(|value| !value.is_empty());
     if said("NO_COLOR").is_some() {
@@ -47,13 +48,13 @@ pub fn has_colour(is_terminal: bool, variable: impl Fn(&str) -> Option<String>) 
         || is_terminal && said("TERM").is_some_and(|terminal| !is_plain(&terminal))
 }
 
-/// Every variable that an argument anywhere in the tree has.
+/// The environment variables of all arguments in the command tree.
 fn variables(command: &Command) -> BTreeSet<OsString> {
     let own = command.get_arguments().filter_map(|arg| arg.get_env()).map(OsStr::to_owned);
     own.chain(command.get_subcommands().flat_map(variables)).collect()
 }
 
-/// The same commands, with the variables that count.
+/// Removes the environment variables that the predicate rejects from the command tree.
 fn with_variables(command: Command, counts: &dyn Fn(&str, &OsStr) -> bool) -> Command {
     let command = command.mut_args(|arg| {
         let is_idle = arg.get_env().is_some_and(|name| !counts(arg.get_id().as_str(), name));
@@ -62,7 +63,7 @@ fn with_variables(command: Command, counts: &dyn Fn(&str, &OsStr) -> bool) -> Co
     command.mut_subcommands(|subcommand| with_variables(subcommand, counts))
 }
 
-/// Arguments that the command line has, on whichever side of a subcommand.
+/// The ids of the arguments given on the command line, before or after any subcommand.
 fn given(matches: &ArgMatches) -> BTreeSet<String> {
     let is_typed = |id: &str| matches.value_source(id) == Some(ValueSource::CommandLine);
     let own = matches.ids().map(clap::Id::as_str).filter(|id| is_typed(id)).map(str::to_owned);
@@ -70,10 +71,10 @@ fn given(matches: &ArgMatches) -> BTreeSet<String> {
     own.chain(below).collect()
 }
 
-/// The same error, said of the variable and not of its flag.
+/// Rewrites an error to name the environment variable instead of its flag.
 fn named(command: &mut Command, error: &clap::Error) -> Option<clap::Error> {
     let Some(ContextValue::String(flag)) = error.get(ContextKind::InvalidArg) else { return None };
-    // Only then every argument knows how it is written.
+    // Arguments can be displayed only after the command is built.
     command.build();
     let variable = variable_of(command, flag)?;
     let rendered = error.render().to_string();

@@ -6,27 +6,26 @@ use roff::{Inline, Roff, bold, italic, roman};
 use crate::inline;
 use crate::page::Page;
 
-/// The heading under which a command line keeps what all of its commands understand.
+/// The help heading of options that all subcommands accept.
 const GLOBAL: &str = "Global options";
 
-/// A program, and what is to be said of it beyond its command line.
+/// The sources of a program's man pages.
 pub struct Manual<'a> {
-    /// Its command line.
     pub command: Command,
-    /// Sections for the page of that name (`dynamo-node-run`), after those that follow from the command line.
+    /// Returns the extra sections of a page, such as `dynamo-node-run`. They follow the generated ones.
     pub sections: &'a dyn Fn(&str) -> Vec<Section>,
 }
 
 /// A section of a manual page.
 #[derive(Debug, Clone)]
 pub enum Section {
-    /// Commands, each with what it is for.
+    /// Pairs of a description and its command lines.
     Examples(&'static [(&'static str, &'static str)]),
-    /// Under a title, words and what they mean.
+    /// A title, and terms with their definitions.
     Terms(&'static str, &'static [(&'static str, &'static str)]),
-    /// The same, where the words are known only when the program runs.
+    /// Like `Terms`, for entries computed at run time.
     List(&'static str, Vec<(String, String)>),
-    /// Other pages: `dynamo-ctl`, which is one of section 1, or `dynamo-node.toml(5)`.
+    /// References such as `dynamo-node.toml(5)`. The section defaults to 1.
     SeeAlso(&'static [&'static str]),
 }
 
@@ -64,7 +63,7 @@ impl Manual<'_> {
         }
         let (explained, sections): (Vec<_>, Vec<_>) =
             (self.sections)(name).into_iter().partition(|section| matches!(section, Section::Examples(_)));
-        // Those that are explained stand for those of the help.
+        // Examples with descriptions replace those from the help.
         if explained.is_empty() {
             examples(&mut roff, command);
         }
@@ -78,13 +77,13 @@ impl Manual<'_> {
     }
 }
 
-/// `dynamo-ctl-plan-commit`.
+/// The page name, such as `dynamo-ctl-plan-commit`.
 fn name_of(command: &Command) -> String {
     command.get_display_name().unwrap_or_else(|| command.get_name()).to_owned()
 }
 
 fn heading(roff: &mut Roff, title: &str) {
-    // A title of several words is one argument all the same.
+    // A title is a single argument even if it has several words.
     roff.control("SH", [title]);
 }
 
@@ -97,7 +96,7 @@ fn paragraphs(roff: &mut Roff, text: &str) {
     }
 }
 
-/// Lines that are shown as they are.
+/// Writes an indented, preformatted block.
 pub(crate) fn verbatim(roff: &mut Roff, lines: &str) {
     roff.control("RS", ["4"]).control("nf", []);
     for line in lines.lines() {
@@ -114,7 +113,7 @@ fn shown(command: &Command) -> impl Iterator<Item = &Arg> {
     command.get_arguments().filter(|argument| !argument.is_hide_set())
 }
 
-/// `dynamo-ctl put [OPTION]... KEY VALUE`
+/// For example `dynamo-ctl put [OPTION]... KEY VALUE`.
 fn synopsis(command: &Command) -> Vec<Inline> {
     let name = command.get_bin_name().unwrap_or_else(|| command.get_name());
     let mut line = vec![bold(name)];
@@ -148,7 +147,7 @@ fn value_of(argument: &Arg) -> String {
     names.iter().map(clap::builder::Str::as_str).collect::<Vec<_>>().join(" ")
 }
 
-/// `-b, --bucket NAME`
+/// For example `-b, --bucket NAME`.
 fn spelled(option: &Arg, between: &str) -> Vec<Inline> {
     let short = option.get_short().map(|short| format!("-{short}"));
     let long = option.get_long_and_visible_aliases().into_iter().flatten().map(|long| format!("--{long}"));
@@ -252,7 +251,7 @@ fn commands(roff: &mut Roff, command: &Command) {
     }
 }
 
-/// The examples of a command's help: what follows a first line that says what they are.
+/// The example lines of a command's help, without their heading.
 pub fn examples_of(command: &Command) -> Vec<String> {
     let help = command.get_before_help().map(ToString::to_string).unwrap_or_default();
     help.lines().skip(1).map(|line| line.trim().to_owned()).collect()

@@ -2,23 +2,23 @@
 
 use roff::Roff;
 
-/// The day of the last change to what the manual says. Not the day it was built on: a build can be repeated.
+/// The date of the last change to the manual. The build date would make builds irreproducible.
 pub const DATE: &str = "2026-12-29";
 
-/// The title of the manual. Every page carries it, so that a page of ours can be told from others'.
+/// The title in every man page, which also marks the page as ours.
 pub const MANUAL: &str = "Dynamo Manual";
 
-/// A file to hand out.
+/// A man page or completion script.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Page {
-    /// Its name: `dynamo-ctl.1`, `_dynamo-ctl`.
+    /// The file name, such as `dynamo-ctl.1` or `_dynamo-ctl`.
     pub name: String,
-    /// What is in it.
     pub contents: String,
 }
 
 impl Page {
-    /// A manual page of this name (`dynamo-ctl-get`) in this section (`1`), its title line in front.
+    /// Renders a man page with its title line, given a name such as `dynamo-ctl-get` and a section such as
+    /// `1`.
     pub(crate) fn of_manual(name: &str, section: &str, mut body: Roff) -> Self {
         let mut roff = Roff::new();
         let source = format!("dynamo {}", env!("CARGO_PKG_VERSION"));
@@ -27,7 +27,7 @@ impl Page {
         Self { name: format!("{name}.{section}"), contents: roff.render() }
     }
 
-    /// The section of the manual that it belongs to, by its name: `1`, `5`, `7`.
+    /// The man section from the file name: `1`, `5` or `7`.
     pub fn section(&self) -> Option<&str> {
         self.name.rsplit_once('.').map(|(_, section)| section)
     }

@@ -11,25 +11,20 @@ use clap::Command;
 use crate::complete::{Answer, Candidate, Knows, answer, is_asked_for};
 use crate::page::Page;
 
-/// What the scripts call: no command of anybody's, and in no help.
+/// The hidden subcommand that the scripts call.
 pub const VERB: &str = "__complete";
 
-/// A shell that is tried with every change.
+/// A supported shell.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Shell {
-    /// GNU bash.
     Bash,
-    /// zsh.
     Zsh,
-    /// fish.
     Fish,
 }
 
 impl Shell {
-    /// All of them.
     pub const ALL: [Self; 3] = [Self::Bash, Self::Zsh, Self::Fish];
 
-    /// How it is called.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Bash => "bash",
@@ -38,12 +33,11 @@ impl Shell {
         }
     }
 
-    /// The shell of that name.
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|shell| shell.as_str() == name)
     }
 
-    /// The name under which it looks for the completions of a program.
+    /// The file name under which the shell looks for a program's completions.
     pub fn file_name(self, program: &str) -> String {
         match self {
             Self::Bash => format!("{program}.bash"),
@@ -66,19 +60,20 @@ impl Shell {
     }
 }
 
-/// What a script is told: what it has to complete, in the words of its shell.
+/// A completion request from a script.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Question {
     words: Vec<String>,
     begun: String,
-    /// How many bytes of the word the shell regards as standing before it.
+    /// The leading bytes of the partial word that the shell treats as a separate word, and so does not
+    /// replace.
     kept_bytes: usize,
     /// Whether the word is within quotes.
     is_quoted: bool,
 }
 
-/// Answers a script, if it is one that has started this program with these arguments. What a script gets is no result of
-/// anybody's; it is written here, so that a program has nothing to do but to ask first thing whether this is it.
+/// Handles a completion request and prints the response, or returns `None` for any other command line.
+/// Programs call this first, since the response bypasses their normal output.
 pub fn serve(arguments: &[OsString], tree: impl FnOnce() -> Command, knows: Knows<'_>) -> Option<ExitCode> {
     if !is_asked_for(arguments) {
         return None;
@@ -88,12 +83,13 @@ pub fn serve(arguments: &[OsString], tree: impl FnOnce() -> Command, knows: Know
     let mut tree = tree();
     tree.build();
     let Some(answer) = respond(&tree, &rest, knows) else { return Some(ExitCode::from(2)) };
-    // A shell that does not listen any more has no use for the rest.
+    // If the shell has closed the pipe, fail silently.
     let written = std::io::stdout().write_all(answer.as_bytes());
     Some(if written.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// Answers a script: `arguments` is all that stands behind [`VERB`]. `None`: no script asks so.
+/// Builds the response to a script. `arguments` are those after [`VERB`]. Returns `None` if they are
+/// malformed.
 pub fn respond(tree: &Command, arguments: &[String], knows: Knows<'_>) -> Option<String> {
     let (shell, rest) = arguments.split_first()?;
     let shell = Shell::from_name(shell)?;
@@ -119,7 +115,7 @@ pub fn respond(tree: &Command, arguments: &[String], knows: Knows<'_>) -> Option
 
 fn line_for(shell: Shell, candidate: &Candidate, question: &Question) -> String {
     let Candidate { word, about } = candidate;
-    // A line is a candidate: what is more than a line cannot be shown as one.
+    // Newlines and tabs are delimiters in the response.
     let (word, about) = (word.replace(['\n', '\t'], " "), about.replace(['\n', '\t'], " "));
     match shell {
         Shell::Bash => {
@@ -131,13 +127,13 @@ fn line_for(shell: Shell, candidate: &Candidate, question: &Question) -> String 
     }
 }
 
-/// As bash would read it as one word again.
+/// Escapes a word so that bash parses it as one.
 fn escaped(word: &str) -> String {
     let is_plain = |c: char| c.is_alphanumeric() || "-_=+./:@,%^".contains(c);
     word.chars().flat_map(|c| (!is_plain(c)).then_some('\\').into_iter().chain([c])).collect()
 }
 
-/// Reads a line up to the cursor as bash does, as far as that matters here.
+/// Splits the line up to the cursor into words, approximating bash's rules.
 fn of_line(line: &str, breaks: &str, program: &str) -> Question {
     let (mut words, mut word, mut kept_bytes, mut quote) = (Vec::new(), None::<String>, 0, None);
     let mut characters = line.chars();
@@ -147,7 +143,7 @@ fn of_line(line: &str, breaks: &str, program: &str) -> Question {
             (Some('"') | None, '\\') => word.get_or_insert_default().extend(characters.next()),
             (None, '\'' | '"') => {
                 quote = Some(character);
-                // What stands before the quote is another word for bash.
+                // Bash treats the text before the quote as a separate word.
                 kept_bytes = word.get_or_insert_default().len();
             }
             (None, '|' | ';' | '&' | '\n') => {
@@ -167,7 +163,7 @@ fn of_line(line: &str, breaks: &str, program: &str) -> Question {
             }
         }
     }
-    // Settings of the environment stand before the program.
+    // Skip variable assignments before the program name.
     let is_program = |word: &String| word.rsplit('/').next() == Some(program);
     if let Some(at) = words.iter().position(is_program) {
         words.drain(..at);

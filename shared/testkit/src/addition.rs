@@ -1,5 +1,5 @@
-//! One more node beside a running cluster of `dynamo-node dev`: its folder, certificate and file, so that it can be started
-//! like any other. It then waits; letting it in is a test's own doing.
+//! Creates the directory, certificate and configuration of an extra node for a running `dynamo-node dev`
+//! cluster. The node stays pending until the test joins it.
 
 use std::fs;
 use std::net::{SocketAddr, UdpSocket};
@@ -11,29 +11,26 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use crate::lab::Home;
 use crate::output::run;
 
-/// Where free ports are looked for: below those that the system hands to programs that do not care, so that a node that
-/// is dead for a while finds its own port free when it comes back.
+/// Below the ephemeral range, so that the system does not reassign a stopped node's port before it restarts.
 const FREE_PORTS: std::ops::Range<u16> = 10_240..32_000;
 
-/// How often a port was looked for in this process.
+/// The number of port searches in this process.
 static SEARCHES: AtomicUsize = AtomicUsize::new(0);
 
-/// How far from each other two searches begin.
+/// The distance between the starting ports of consecutive searches.
 const BETWEEN_SEARCHES: usize = 32;
 
-/// What tells it from the others.
+/// The settings of an extra node.
 pub(crate) struct Addition<'a> {
-    /// Its name, by its certificate.
+    /// The name in its certificate.
     pub(crate) name: &'a str,
-    /// Whom it makes itself known to.
     pub(crate) seeds: &'a [SocketAddr],
-    /// Its failure zone; `None`: the one that nodes have by themselves.
+    /// `None` selects the default zone.
     pub(crate) zone: Option<&'a str>,
 }
 
 impl Addition<'_> {
-    /// Makes everything that it needs in its folder, with a certificate of the cluster's authority, and says where it will
-    /// listen.
+    /// Issues a certificate from the cluster's CA and writes the configuration. Returns the listen address.
     pub(crate) fn prepare(&self, home: &Home, directory: &Path, folder: &Path) -> SocketAddr {
         let mut ctl = home.command("dynamo-ctl");
         ctl.args(["cert", "issue", "--role", "node", "--name", self.name, "--dir"])
@@ -57,13 +54,13 @@ impl Addition<'_> {
     }
 }
 
-/// An address of this machine that nobody has, nor one of these.
+/// A free loopback address that is not in `taken`.
 pub(crate) fn free_address(taken: &[SocketAddr]) -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], free_port(taken)))
 }
 
-/// A port that nobody has, nor a node that is dead just now. Where the search begins differs from process to process, and
-/// from call to call: tests that run beside each other are not to find the same port free, and both take it.
+/// A free port that is not in `taken`, which includes stopped nodes. The starting point varies by process and
+/// by call, so that concurrent tests do not pick the same port.
 fn free_port(taken: &[SocketAddr]) -> u16 {
     let begin = usize::try_from(std::process::id()).unwrap_or(0).wrapping_mul(97);
     let begin = begin.wrapping_add(SEARCHES.fetch_add(1, Relaxed).wrapping_mul(BETWEEN_SEARCHES));

@@ -1,12 +1,14 @@
-//! Where the programs are, and that they are the ones of this source.
+//! Locates the workspace's binaries, and rebuilds stale ones.
 //!
-//! Cargo tells a test only of its own package's binaries, so the others are looked for where it puts them all: two
-//! folders above the running test. `cargo build` also leaves a list of every source file beside each program; where there
-//! is none (`cargo test` leaves none) every source of the workspace is looked at. A program that is as new as all of
-//! them is taken as it is, which costs a few hundred `stat`s and no lock. Only one that is missing or older is built,
-//! once a process, by the cargo that runs the test, and as one of the whole workspace: the features of dependencies are
-//! then those of the tests, and half the tree is not built a second time. A change of a manifest alone is not noticed;
-//! `cargo test --workspace` has built everything by then. `DYNAMO_PROGRAMS_ARE_BUILT=1` says so, and spares the look.
+//! Cargo tells a test only about its own package's binaries, so the others are found two directories above
+//! the test executable. A binary is fresh if it is at least as new as the sources in the dep-info file from
+//! `cargo build`. `cargo test` writes no such file, and then all workspace sources count. The check takes a
+//! few hundred `stat` calls and no Cargo lock.
+//!
+//! A missing or stale binary is built once per process, by the Cargo that runs the test. `--workspace` keeps
+//! dependency features the same as the tests', so dependencies are not compiled twice. A change to a manifest
+//! alone goes unnoticed, but `cargo test --workspace` builds everything first. `DYNAMO_PROGRAMS_ARE_BUILT=1`
+//! skips the check.
 
 use std::collections::BTreeSet;
 use std::env;
@@ -17,10 +19,10 @@ use std::sync::Mutex;
 use std::sync::PoisonError;
 use std::time::SystemTime;
 
-/// The programs that this process has looked at; held while building, so that it is done once.
+/// The binaries that this process has checked. The lock is held during a build, so that it runs once.
 static KNOWN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
-/// The path of a program of this workspace whose package has its name, up to date.
+/// The path of an up-to-date workspace binary, which is named after its package.
 pub(crate) fn path(name: &str) -> PathBuf {
     let folder = folder();
     let program = folder.join(name);
@@ -35,7 +37,7 @@ pub(crate) fn path(name: &str) -> PathBuf {
     program
 }
 
-/// `target/debug`, of the test that runs: `target/debug/deps/dev-0123456789abcdef`.
+/// The profile directory: `target/debug` for the test `target/debug/deps/dev-0123456789abcdef`.
 fn folder() -> PathBuf {
     let test = env::current_exe().expect("a running test has a path");
     test.ancestors().nth(2).expect("cargo puts tests two folders deep").to_owned()
@@ -73,7 +75,8 @@ fn workspace_sources() -> Vec<PathBuf> {
     sources
 }
 
-/// The right side of `program: source source ...`; a blank within a path is written `\ `.
+/// Parses the sources from a dep-info line, `program: source source ...`. Spaces in paths are escaped with a
+/// backslash.
 fn sources(list: &str) -> Vec<PathBuf> {
     let Some((_, right)) = list.lines().next().and_then(|line| line.split_once(": ")) else {
         return Vec::new();
@@ -92,7 +95,7 @@ fn build(name: &str, folder: &Path) {
     };
     let cargo = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let mut cargo = Command::new(cargo);
-    // Build scripts watch what cargo has set for this test, and would take it for a change.
+    // Build scripts watch the variables that Cargo set for this test, and would rerun.
     for (name, _) in env::vars_os() {
         if ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|start| name.to_string_lossy().starts_with(start)) {
             cargo.env_remove(name);

@@ -1,4 +1,4 @@
-//! A `dynamo-node dev` that runs, and what may befall its nodes: killed, frozen, thawed, started again, stopped.
+//! Runs `dynamo-node dev`, and kills, freezes, resumes, restarts or stops its nodes.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{BufRead, BufReader};
@@ -16,7 +16,7 @@ use crate::output::{Output, code, end_of, run};
 use crate::patience::{PATIENCE, await_until};
 use crate::process::{self, Signal};
 
-/// How long a cluster may take from its start until it is ready: keys, stores, the first declared state, comparison.
+/// The time allowed for startup: generating keys, opening stores, bootstrap and the first anti-entropy round.
 const UNTIL_READY: Duration = Duration::from_mins(2);
 
 /// A cluster of `dynamo-node dev`. Its nodes are numbered from 1.
@@ -28,11 +28,11 @@ pub struct Cluster {
     ready: Ready,
     said: Arc<Mutex<Vec<String>>>,
     errors: PathBuf,
-    /// Nodes started again: direct children, so that they can be collected.
+    /// Restarted nodes. They are direct children, which must be waited for.
     restarted: Vec<Child>,
 }
 
-/// What the `ready` line says.
+/// The parsed `ready` line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Ready {
     profile: String,
@@ -62,22 +62,22 @@ impl Cluster {
         Self { home: Arc::clone(home), dev, directory, ready, said, errors: errors.1, restarted: Vec::new() }
     }
 
-    /// The profile through which tools reach it.
+    /// The name of the cluster's profile.
     pub fn profile(&self) -> &str {
         &self.ready.profile
     }
 
-    /// Where its nodes listen, the first node's first, those that were added behind the others.
+    /// The listen addresses in node order, with added nodes last.
     pub fn addresses(&self) -> &[SocketAddr] {
         &self.ready.addresses
     }
 
-    /// Where it keeps certificates, data and logs.
+    /// The directory with the cluster's certificates, data and logs.
     pub fn directory(&self) -> &Path {
         &self.directory
     }
 
-    /// The folder of a node.
+    /// A node's directory.
     pub fn node(&self, n: usize) -> PathBuf {
         self.directory.join(format!("node-{n}"))
     }
@@ -89,22 +89,22 @@ impl Cluster {
         value.expect("the node serves this protocol").trim_matches('"').to_owned()
     }
 
-    /// The process of `dynamo-node dev` itself.
+    /// The pid of `dynamo-node dev` itself.
     pub fn dev_pid(&self) -> i32 {
         i32::try_from(self.dev.id()).expect("process ids are small")
     }
 
-    /// The process of a node, by its pid file.
+    /// A node's pid, from its pid file.
     pub fn pid(&self, n: usize) -> i32 {
         self.pid_by_file(n).unwrap_or_else(|| panic!("node-{n} has no pid file: it does not run"))
     }
 
-    /// What `dev` has said on its standard output so far, line by line.
+    /// The lines that `dev` has written to standard output so far.
     pub fn said(&self) -> Vec<String> {
         self.said.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// What `dev` has said on its standard error so far.
+    /// The text that `dev` has written to standard error so far.
     pub fn complaints(&self) -> String {
         fs::read_to_string(&self.errors).unwrap_or_default()
     }
@@ -114,47 +114,47 @@ impl Cluster {
         fs::read_to_string(self.node(n).join("log")).unwrap_or_default()
     }
 
-    /// Kills a node as a crash does, and waits until it is gone.
+    /// Sends SIGKILL to a node and waits for it to exit.
     pub fn kill9(&mut self, n: usize) {
         let pid = self.pid(n);
         assert!(process::signal(pid, Signal::KILL), "node-{n} has no process {pid}");
         assert!(await_until(PATIENCE, || self.is_gone(pid)), "node-{n} (process {pid}) survived its kill");
     }
 
-    /// Asks a node to end, as a service manager does, and waits until it has.
+    /// Sends SIGTERM to a node and waits for it to exit.
     pub fn terminate(&mut self, n: usize) {
         let pid = self.pid(n);
         assert!(process::signal(pid, Signal::TERM), "node-{n} has no process {pid}");
         assert!(await_until(PATIENCE, || self.is_gone(pid)), "node-{n} (process {pid}) did not end");
     }
 
-    /// Has a node read its certificate, its key and the authority again.
+    /// Sends SIGHUP, which reloads a node's configuration, certificate, key and CA.
     pub fn reload(&self, n: usize) {
         let pid = self.pid(n);
         assert!(process::signal(pid, Signal::HUP), "node-{n} has no process {pid}");
     }
 
-    /// Stops a node in the middle of whatever it does; it neither answers nor closes anything.
+    /// Sends SIGSTOP. The node stops responding but keeps its sockets open.
     pub fn freeze(&self, n: usize) {
         let pid = self.pid(n);
         assert!(process::signal(pid, Signal::STOP), "node-{n} has no process {pid}");
         assert!(await_until(PATIENCE, || process::state(pid) == Some('T')), "node-{n} did not freeze");
     }
 
-    /// Lets a frozen node go on.
+    /// Resumes a frozen node.
     pub fn thaw(&self, n: usize) {
         let pid = self.pid(n);
         assert!(process::signal(pid, Signal::CONT), "node-{n} has no process {pid}");
         assert!(await_until(PATIENCE, || process::state(pid) != Some('T')), "node-{n} stayed frozen");
     }
 
-    /// Starts a node that died with its own configuration and data, as `dev` tells people to, and waits until it has
-    /// written its pid file, which it does once it listens.
+    /// Starts a stopped node with its existing configuration and data, as `dev` instructs users to. Waits for
+    /// the pid file, which the node writes once it is listening.
     pub fn restart(&mut self, n: usize) {
         self.restart_with(n, &[]);
     }
 
-    /// The same in this environment.
+    /// Like [`Self::restart`], with extra environment variables.
     pub fn restart_with(&mut self, n: usize, environment: &[(&str, &str)]) {
         let folder = self.node(n);
         let log = || -> File {
@@ -186,7 +186,7 @@ impl Cluster {
         self.restarted.push(node);
     }
 
-    /// Gives a node that does not run another port, and these seeds; says where it will be.
+    /// Gives a stopped node a new port and these seeds. Returns its new address.
     pub fn relocate(&mut self, n: usize, seeds: &[SocketAddr]) -> SocketAddr {
         self.assert_no_zones();
         let address = free_address(&self.ready.addresses);
@@ -204,13 +204,13 @@ impl Cluster {
         address
     }
 
-    /// Starts one more node beside the others, in this failure zone, and says its number. It knows the others for its seeds,
-    /// and waits to be let in.
+    /// Starts a pending node in `zone`, with the existing nodes as seeds. Returns its number.
     pub fn add(&mut self, zone: Option<&str>) -> usize {
         self.add_as(&format!("node-{}", self.ready.addresses.len() + 1), zone)
     }
 
-    /// The same with a name of one's own in its certificate; its folder is called by its number all the same.
+    /// Like [`Self::add`], with a custom name in the certificate. The directory is still named after the
+    /// number.
     pub fn add_as(&mut self, name: &str, zone: Option<&str>) -> usize {
         self.assert_no_zones();
         let n = self.ready.addresses.len() + 1;
@@ -231,7 +231,7 @@ impl Cluster {
         self.control(&["heal"]);
     }
 
-    /// Places the tools and QUIC clients that start from now on.
+    /// Sets the zone of the tools and QUIC clients that start from now on.
     pub fn place_clients(&self, zone: &str) {
         self.control(&["clients", zone]);
     }
@@ -257,12 +257,12 @@ impl Cluster {
         assert!(!self.directory.join("control").exists(), "with --zones, add nodes with `dev --join`");
     }
 
-    /// Asks `dev` to end, as Ctrl-C does, and waits until it has: everything it said, and its exit code.
+    /// Stops `dev` gracefully, and returns its output and exit status.
     pub fn stop(mut self) -> Output {
         assert!(process::signal(self.dev_pid(), Signal::TERM), "dev ended before it was asked to");
         let status = end_of(&mut self.dev);
         for node in &mut self.restarted {
-            // One that was added is none of `dev`'s, which stops the others.
+            // `dev` stops its own nodes, but not added ones.
             if let Ok(pid) = i32::try_from(node.id()) {
                 let _ = process::signal(pid, Signal::TERM);
             }
@@ -278,7 +278,7 @@ impl Cluster {
         fs::read_to_string(self.node(n).join("pid")).ok()?.trim().parse().ok()
     }
 
-    /// Whether a process is gone; one that this test started itself is collected on the way.
+    /// Whether a process has exited. Also collects the exit status of any child that has.
     fn is_gone(&mut self, pid: i32) -> bool {
         for node in &mut self.restarted {
             let _ = node.try_wait();
@@ -289,7 +289,8 @@ impl Cluster {
 
 impl Drop for Cluster {
     fn drop(&mut self) {
-        // Nodes that are left over go with the home; `dev` goes first, so that it does not report them.
+        // Kill `dev` first, so that it does not report its nodes' deaths. Dropping the home kills any
+        // leftovers.
         let _ = self.dev.kill();
         let _ = self.dev.wait();
         for pid in process::marked(self.home.path()) {
@@ -304,7 +305,7 @@ impl Drop for Cluster {
     }
 }
 
-/// Where `dev` keeps its things, given these arguments.
+/// The directory that `dev` uses with these arguments.
 fn directory(state_home: &Path, current: &Path, arguments: &[&str]) -> PathBuf {
     let value = |flag: &str| {
         let with_equals = format!("{flag}=");
@@ -318,13 +319,13 @@ fn directory(state_home: &Path, current: &Path, arguments: &[&str]) -> PathBuf {
     }
 }
 
-/// Hands on a program's lines as they come, and keeps them.
+/// Records a program's output lines and forwards them to a channel.
 fn listen(stdout: ChildStdout, said: Arc<Mutex<Vec<String>>>) -> Receiver<String> {
     let (sender, lines) = mpsc::channel();
     thread::spawn(move || {
         for line in BufReader::new(stdout).lines().map_while(Result::ok) {
             said.lock().unwrap_or_else(PoisonError::into_inner).push(line.clone());
-            // Nobody listens any more once it is ready; the lines are kept all the same.
+            // The receiver is dropped once the cluster is ready, but recording continues.
             let _ = sender.send(line);
         }
     });
@@ -348,7 +349,7 @@ fn await_ready(dev: &mut Child, lines: &Receiver<String>, errors: &Path) -> Read
     }
 }
 
-/// `ready dev 127.0.0.1:7700,127.0.0.1:7701`
+/// Parses a line such as `ready dev 127.0.0.1:7700,127.0.0.1:7701`.
 fn ready(line: &str) -> Option<Ready> {
     let mut words = line.strip_prefix("ready ")?.split_ascii_whitespace();
     let profile = words.next()?.to_owned();

@@ -1,34 +1,32 @@
-//! Damage: what a disk, a copy or a slip of the hand does to one file of a node that is stopped.
+//! Corrupts one file of a stopped node, as a disk fault, a bad copy or an operator error would.
 
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-/// One way in which a file is not what was written to it.
+/// A way to corrupt a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Damage {
-    /// It is gone; a folder may be, too, with everything in it.
+    /// Deletes the file, or a whole directory.
     Missing,
-    /// It is there, and has no byte.
+    /// Truncates the file to zero bytes.
     Empty,
-    /// It ends too early.
+    /// Truncates the file at an offset.
     Cut,
-    /// One of its bits is another.
     FlippedBit,
-    /// It is as it once was.
+    /// Replaces the file with an earlier version.
     Older,
-    /// It is another node's.
+    /// Replaces the file with another node's.
     Anothers,
 }
 
 impl Damage {
-    /// Each of them.
     pub const ALL: [Self; 6] =
         [Self::Missing, Self::Empty, Self::Cut, Self::FlippedBit, Self::Older, Self::Anothers];
 
-    /// Does it to a file. `at` says where, modulo its length; `instead` is what an older or another node's file is taken from.
-    /// `false`: there is nothing that it could change.
+    /// Corrupts `file` at offset `at`, modulo its length. `instead` is the replacement for the variants that
+    /// need one. Returns `false` if there is nothing to change.
     ///
     /// # Panics
     ///
@@ -58,11 +56,11 @@ impl Damage {
     }
 }
 
-/// Every file below a folder, by its path in there, in order.
+/// The sorted relative paths of all files under a directory.
 ///
 /// # Panics
 ///
-/// If a folder cannot be read.
+/// If a directory cannot be read.
 #[must_use]
 pub fn files(folder: &Path) -> Vec<PathBuf> {
     let (mut files, mut folders) = (Vec::new(), vec![folder.to_owned()]);

@@ -1,6 +1,6 @@
-//! Disk: what befalls a node's files.
+//! Copies and corrupts a node's files.
 //!
-//! What is known here of the store is where its database lies and which keyspace has the records.
+//! This module knows only the location of the store's database and the name of its record keyspace.
 
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use fjall::{Database, KeyspaceCreateOptions, PersistMode};
 
-/// Copies a folder with everything in it.
+/// Copies a directory recursively.
 ///
 /// # Panics
 ///
@@ -38,11 +38,11 @@ pub fn flip(path: &Path) {
     file.write_all_at(&byte.map(|byte| !byte), middle).expect("room for a byte that was there");
 }
 
-/// Writes something else over a file, from some byte on to its end.
+/// Overwrites a file with garbage from offset `from` to its end.
 ///
 /// # Panics
 ///
-/// If it cannot be written.
+/// If the file cannot be written.
 pub fn spoil_behind(path: &Path, from: u64) {
     let file = File::options().write(true).open(path).expect("a file");
     let spoilt = file.metadata().expect("its length").len().saturating_sub(from);
@@ -50,11 +50,11 @@ pub fn spoil_behind(path: &Path, from: u64) {
     file.write_all_at(&bytes, from).expect("room for bytes that were there");
 }
 
-/// Changes a byte of some records of a data directory, each in a row that the engine finds whole.
+/// Flips a bit in `count` records. It writes through the engine, whose own checksums therefore stay valid.
 ///
 /// # Panics
 ///
-/// If the node still runs, or its store cannot be opened.
+/// If the node is running, or its store cannot be opened.
 pub fn damage_records(data: &Path, count: usize) {
     let database = Database::builder(data.join("db")).open().expect("a store that nobody has open");
     let options = || KeyspaceCreateOptions::default().max_memtable_size(u64::MAX);
@@ -69,8 +69,8 @@ pub fn damage_records(data: &Path, count: usize) {
     batch.commit().expect("a store that takes writes");
 }
 
-/// The files of a data directory in which the engine keeps sorted rows, by size, the largest first. The node may run: what goes
-/// meanwhile is left out.
+/// The SSTable files in a data directory, largest first. The node may be running: files deleted during the
+/// scan are skipped.
 #[must_use]
 pub fn tables(data: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();

@@ -1,4 +1,4 @@
-//! What is handed out beside a program, kept in the repository and compared by a test. `UPDATE=1` writes it anew.
+//! Checks that the committed man pages and completions are current. `UPDATE=1` regenerates them.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -12,30 +12,30 @@ use crate::prerequisite::skip;
 
 pub use dynamo_handouts::Section;
 
-/// A program and what is to be said of it beyond its command line.
+/// The sources of a program's man pages and completions.
 pub struct Handouts {
-    /// Its command line.
     pub command: Command,
-    /// Sections for the page of that name (`dynamo-node-run`), after those that follow from the command line.
+    /// Returns the extra sections of a page, such as `dynamo-node-run`. They follow the generated ones.
     pub sections: fn(&str) -> Vec<Section>,
-    /// Further pages of its manual.
+    /// Additional man pages.
     pub pages: Vec<Page>,
 }
 
 impl Handouts {
-    /// Every completion script, under the names that the shells look for: bash, zsh, fish.
+    /// The completion scripts for bash, zsh and fish.
     pub fn completions(&self) -> Vec<Page> {
         Shell::ALL.map(|shell| shell.script(self.command.get_name())).to_vec()
     }
 
-    /// A manual page for the program and for each of its commands, and the further ones.
+    /// The man pages of the program and its subcommands, followed by the additional ones.
     pub fn manual(&self) -> Vec<Page> {
         let mut pages = Manual { command: self.command.clone(), sections: &self.sections }.pages();
         pages.extend(self.pages.iter().cloned());
         pages
     }
 
-    /// Compares what is in `completions/` and `man/` above this package's folder; writes it if `UPDATE` is set.
+    /// Compares the files in `completions/` and `man/` next to the package directory, or rewrites them if
+    /// `UPDATE` is set.
     pub fn compare(&self, package: &Path) {
         let program = self.command.get_name().to_owned();
         let top = package.parent().expect("a package lies in the workspace");
@@ -43,15 +43,14 @@ impl Handouts {
         compare(&top.join("man"), &[&program], &self.manual());
     }
 
-    /// Has the manual pages read by mandoc and the completions by their shells; those of them that are not installed are
-    /// reported as skipped.
+    /// Runs [`check`] on this program's files.
     pub fn check(&self) {
         check(&self.manual(), &self.completions());
     }
 }
 
-/// Has manual pages read by mandoc and completion scripts, one for each of bash, zsh and fish, by their shells; those of
-/// them that are not installed are reported as skipped.
+/// Lints man pages with mandoc, and checks the syntax of the bash, zsh and fish scripts, given in that order.
+/// Missing tools are reported as skipped.
 pub fn check(manual: &[Page], completions: &[Page]) {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let understood = |reader: &str, arguments: &[&str], pages: &[Page]| {
@@ -74,7 +73,7 @@ pub fn check(manual: &[Page], completions: &[Page]) {
     }
 }
 
-/// Compares every page with its file, and finds files that begin like these programs and that no page belongs to any more.
+/// Compares each page with its file, and detects obsolete files whose names start with one of `programs`.
 pub fn compare(folder: &Path, programs: &[&str], pages: &[Page]) {
     let wanted: BTreeSet<&str> = pages.iter().map(|page| page.name.as_str()).collect();
     let stale: Vec<PathBuf> = files_of(folder, programs)
@@ -85,7 +84,7 @@ pub fn compare(folder: &Path, programs: &[&str], pages: &[Page]) {
         stale.iter().for_each(|path| fs::remove_file(path).expect("it was just there"));
         for page in pages {
             let path = folder.join(&page.name);
-            // A page that is fresh is not touched: programs that carry it are not built anew.
+            // Leave current files untouched, so that programs which embed them are not rebuilt.
             if fs::read_to_string(&path).ok().as_deref() != Some(&page.contents) {
                 fs::write(path, &page.contents).expect("the repository can be written to");
             }

@@ -1,5 +1,5 @@
-//! A home of its own for one test: configuration, state and data live in a temporary folder, and whatever is started
-//! in it is killed with it, also when the test panics, also what a killed program left behind.
+//! An isolated home directory for a test's configuration, state and data. Dropping it kills every process
+//! started in it, including orphans, even if the test panics.
 
 use std::env;
 use std::ffi::{OsStr, OsString};
@@ -19,10 +19,10 @@ use crate::patience::{PATIENCE, await_until};
 use crate::prerequisite::skip;
 use crate::process::{self, MARK, Signal};
 
-/// Each node of a cluster reserves some room, and several clusters run at once.
+/// Each node reserves some disk space, and several clusters run concurrently.
 const MEMORY_FREE_BYTES_MIN: u64 = 8 << 30;
 
-/// A home of its own. Clusters started in it keep it until they are dropped too.
+/// A temporary home directory. Clusters started in it keep it alive until they are dropped.
 #[derive(Debug)]
 pub struct Lab {
     home: Arc<Home>,
@@ -35,17 +35,18 @@ impl Default for Lab {
 }
 
 impl Lab {
-    /// An empty home, in memory if the system has room there and `TMPDIR` names no other place. Syncs cost nothing there.
+    /// Creates an empty home. It is in memory, where syncs are free, if there is enough space and `TMPDIR` is
+    /// unset.
     pub fn new() -> Self {
         Self { home: Arc::new(Home::new()) }
     }
 
-    /// An empty home in the temporary folder, for tests of what nodes do with a real disk.
+    /// Creates an empty home in the system's temporary directory, for tests that need a real disk.
     pub fn on_disk() -> Self {
         Self { home: Arc::new(Home::within(&env::temp_dir())) }
     }
 
-    /// The folder that programs started here take for their user's home.
+    /// `$HOME` of programs started here.
     pub fn path(&self) -> &Path {
         self.home.path()
     }
@@ -60,27 +61,27 @@ impl Lab {
         self.home.place("state")
     }
 
-    /// The path of a program of this workspace, built from this source.
+    /// The path of an up-to-date workspace binary.
     pub fn bin(&self, name: &str) -> PathBuf {
         binaries::path(name)
     }
 
-    /// Programs that are started here from now on are those of this folder, of another release; `None`: those of this workspace.
+    /// Runs binaries from another release's directory from now on. `None` switches back to the workspace's.
     pub fn install(&self, folder: Option<&Path>) {
         *self.home.installed.lock().unwrap_or_else(PoisonError::into_inner) = folder.map(Path::to_owned);
     }
 
-    /// A program of this workspace, ready to be started in this home.
+    /// A command that runs a workspace binary in this home.
     pub fn command(&self, name: &str) -> Command {
         self.home.command(name)
     }
 
-    /// Runs a program of this workspace to its end.
+    /// Runs a workspace binary to completion.
     pub fn run(&self, name: &str, arguments: &[&str]) -> Output {
         self.run_with_stdin(name, arguments, b"")
     }
 
-    /// The same with something on its standard input.
+    /// Like [`Self::run`], with standard input.
     pub fn run_with_stdin(&self, name: &str, arguments: &[&str], stdin: &[u8]) -> Output {
         let mut command = self.command(name);
         command.args(arguments);
@@ -92,19 +93,20 @@ impl Lab {
         self.run("dynamo-ctl", arguments)
     }
 
-    /// Runs `dynamo-ctl` with something on its standard input.
+    /// Runs `dynamo-ctl` with standard input.
     pub fn ctl_with_stdin(&self, arguments: &[&str], stdin: &[u8]) -> Output {
         self.run_with_stdin("dynamo-ctl", arguments, stdin)
     }
 
-    /// Runs a line as a person would who pastes it into a shell in this home.
+    /// Runs a line with `sh -c` in this home.
     pub fn shell(&self, line: &str) -> Output {
         let mut command = self.home.prepared(Command::new("sh"));
         command.args(["-c", line]);
         run(command, b"")
     }
 
-    /// The same in a folder of this home, with the programs of this workspace on the path, and these settings.
+    /// Runs a line with bash in the given directory, with the workspace's binaries in `PATH` and extra
+    /// environment variables.
     pub fn shell_in(&self, folder: &Path, line: &str, settings: &[(&str, &str)]) -> Output {
         let programs: Vec<PathBuf> = ["dynamo-ctl", "dynamo-node", "dynamo-top"]
             .iter()
@@ -118,7 +120,7 @@ impl Lab {
         run(command, b"")
     }
 
-    /// [`Self::shell_in`] the home itself.
+    /// Like [`Self::shell_in`], in the home directory.
     pub fn bash(&self, line: &str) -> Output {
         self.shell_in(self.path(), line, &[])
     }
@@ -145,20 +147,20 @@ impl Lab {
         false
     }
 
-    /// Starts `dynamo-node dev` on free ports with these further arguments, and waits until it says that it is ready.
+    /// Starts `dynamo-node dev` on free ports with extra arguments, and waits until it is ready.
     pub fn dev(&self, arguments: &[&str]) -> Cluster {
         Cluster::start(&self.home, arguments)
     }
 }
 
-/// What a lab and its clusters share.
+/// The state shared by a lab and its clusters.
 #[derive(Debug)]
 pub(crate) struct Home {
     path: PathBuf,
-    /// Where programs are that take the place of this workspace's.
+    /// A directory of binaries to use instead of the workspace's.
     installed: Mutex<Option<PathBuf>>,
     tools: OptionalTools,
-    /// Removes the folder; behind the path, which has no symbolic links in it.
+    /// Removes the directory on drop. `path` is its canonical path.
     _folder: TempDir,
 }
 
@@ -189,17 +191,16 @@ impl Home {
         home
     }
 
-    /// The folder itself.
     pub(crate) fn path(&self) -> &Path {
         &self.path
     }
 
-    /// One of the XDG places.
+    /// One of the XDG base directories.
     pub(crate) fn place(&self, name: &str) -> PathBuf {
         self.path.join(name)
     }
 
-    /// A program that sees this home and none of the settings of whoever runs the tests.
+    /// A command that uses this home and inherits none of the user's settings.
     pub(crate) fn command(&self, name: &str) -> Command {
         let installed = self.installed.lock().unwrap_or_else(PoisonError::into_inner).clone();
         self.prepared(Command::new(
@@ -226,7 +227,7 @@ impl Home {
 
 impl Drop for Home {
     fn drop(&mut self) {
-        // Again until none is left: one may have started another since the last look.
+        // Repeat until none remain, because a process may have spawned another since the last scan.
         await_until(PATIENCE, || {
             let left = process::marked(&self.path);
             for pid in &left {

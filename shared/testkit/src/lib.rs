@@ -1,26 +1,26 @@
 //! Starts the real binaries on free ports under a temporary home, for the tests of all three programs.
 //!
-//! | room | noun |
+//! | module | purpose |
 //! |---|---|
-//! | [`lab`] | a home of its own for a test: nothing outside is read or written, nothing started in it outlives it |
-//! | [`cluster`] | a `dynamo-node dev` that runs, and what may befall its nodes |
-//! | [`disk`] | what befalls a node's files while it is stopped |
-//! | [`damage`] | the ways in which any one of those files is not what was written |
+//! | [`lab`] | an isolated home directory for a test, which no process outlives |
+//! | [`cluster`] | runs `dynamo-node dev` and injects node failures |
+//! | [`disk`] | copies and corrupts a stopped node's data |
+//! | [`damage`] | the ways to corrupt a single file |
 //! | [`relay`] | packet loss between the nodes of a cluster |
-//! | [`output`] | what a program that ended has said |
-//! | [`handout`] | completions and manual pages, compared with what the command line says |
-//! | [`transcript`] | what somebody types who follows a text |
-//! | [`prerequisite`] | reporting a check that this machine cannot run |
-//! | [`patience`] | waiting for a condition; the only place that pauses |
+//! | [`output`] | a finished program's exit status and output |
+//! | [`handout`] | checks man pages and completions against the command definitions |
+//! | [`transcript`] | extracts commands from Markdown |
+//! | [`prerequisite`] | reports a check that this machine cannot run |
+//! | [`patience`] | waits for a condition; the only module that sleeps |
 //!
-//! Behind them: `addition` (one more node for a cluster that runs), `binaries` (finds the programs, and builds them where
-//! they are missing or old), `optional_tools` (hides what a test has not declared) and `process`
-//! (signals, and what `/proc` tells of processes; the tests run on Linux).
+//! The private modules are `addition` (adds a node to a running cluster), `binaries` (finds and rebuilds the
+//! programs), `optional_tools` (hides tools that a test has not declared) and `process` (signals and `/proc`,
+//! so the tests require Linux).
 //!
-//! Deliberately absent: everything about the protocol. What is known here of the programs is their command lines, the
-//! `ready` line of `dev`, the files it documents, and where a store keeps its records.
+//! The crate deliberately knows nothing about the protocol. It depends only on the programs' command lines,
+//! the `ready` line and documented files of `dev`, and where a store keeps its records.
 //!
-//! A room that finds the programs not doing what they should panics: it is called by tests only.
+//! Only tests call it, so it panics when a program misbehaves.
 
 mod addition;
 mod binaries;

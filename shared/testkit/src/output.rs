@@ -1,4 +1,4 @@
-//! What a program that ended has said, and collecting it without ever waiting for ever.
+//! Runs a program with a timeout and captures its output.
 
 use std::io::{Read, Write};
 use std::os::unix::process::ExitStatusExt;
@@ -11,14 +11,13 @@ use crate::patience::{PATIENCE, await_until};
 /// A script may run thousands of commands on a loaded machine.
 const RUN_TIMEOUT: Duration = Duration::from_mins(4);
 
-/// What a program left behind.
+/// The exit status and output of a finished program.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Output {
-    /// Its exit code, or 128 and the signal that ended it, as a shell says it.
+    /// The exit status, or 128 plus the number of the terminating signal, as in a shell.
     pub code: i32,
-    /// Its standard output, byte for byte.
     pub stdout: Vec<u8>,
-    /// Its standard error; what is not UTF-8 is replaced.
+    /// Standard error, with invalid UTF-8 replaced.
     pub stderr: String,
 }
 
@@ -40,7 +39,7 @@ impl Output {
         std::str::from_utf8(&self.stdout).expect("standard output is text")
     }
 
-    /// Itself, if the program exited with this code; a panic with all it said if not.
+    /// Asserts the exit status. The panic message includes the program's output.
     #[expect(clippy::return_self_not_must_use, reason = "often the code is all that matters")]
     pub fn expect_code(self, code: i32) -> Self {
         assert_eq!(self.code, code, "{self:?}");
@@ -48,12 +47,12 @@ impl Output {
     }
 }
 
-/// The code as a shell says it.
+/// The exit status as a shell reports it.
 pub(crate) fn code(status: ExitStatus) -> i32 {
     status.code().or_else(|| status.signal().map(|signal| 128 + signal)).unwrap_or(-1)
 }
 
-/// Runs a program to its end with this on its standard input; panics when it takes longer than anything should.
+/// Runs a program to completion with the given standard input. Panics after `RUN_TIMEOUT`.
 pub(crate) fn run(mut command: Command, stdin: &[u8]) -> Output {
     let described = format!("{command:?}");
     let mut child = command
@@ -66,7 +65,7 @@ pub(crate) fn run(mut command: Command, stdin: &[u8]) -> Output {
     let stdout = drain(child.stdout.take().expect("it was asked for"));
     let stderr = drain(child.stderr.take().expect("it was asked for"));
     let bytes = stdin.to_vec();
-    // A program that does not read all of its input is not wrong for that.
+    // A program need not read all its input.
     let writer = thread::spawn(move || input.write_all(&bytes).is_ok());
     let status = end_within(&mut child, RUN_TIMEOUT);
     if status.is_none() {
@@ -88,7 +87,7 @@ pub(crate) fn run(mut command: Command, stdin: &[u8]) -> Output {
     Output { code: code(status), stdout, stderr }
 }
 
-/// How a child ended; `None`: it has not, within anybody's patience.
+/// Waits for a child to exit. Returns `None` on timeout.
 pub(crate) fn end_of(child: &mut Child) -> Option<ExitStatus> {
     end_within(child, PATIENCE)
 }
@@ -102,11 +101,11 @@ fn end_within(child: &mut Child, timeout: Duration) -> Option<ExitStatus> {
     status
 }
 
-/// Reads a pipe to its end beside the caller, so that a program that says much is not held up.
+/// Reads a pipe on another thread, so that the program never blocks on a full pipe.
 pub(crate) fn drain(mut pipe: impl Read + Send + 'static) -> thread::JoinHandle<Vec<u8>> {
     thread::spawn(move || {
         let mut bytes = Vec::new();
-        // What was read before an error is what there is to show.
+        // On error, return the bytes read so far.
         let _ = pipe.read_to_end(&mut bytes);
         bytes
     })

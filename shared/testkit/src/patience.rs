@@ -1,16 +1,18 @@
-//! Waiting for a condition. The only place that pauses, and it never pauses for longer than it takes to notice.
+//! Polls for a condition. This is the only module that sleeps, and only between polls.
 
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// How long a program gets for what normally takes less than a second. Generous: it is only reached by a failure.
+/// The timeout for steps that normally take under a second. It can be generous, since only a failing test
+/// reaches it.
 pub const PATIENCE: Duration = Duration::from_mins(1);
 
-/// A pause is a tenth of the time waited so far, within these bounds: a look may start a program, and other tests want the processor.
+/// The poll interval is a tenth of the time waited, within these bounds. A poll may start a program, which
+/// takes CPU time from other tests.
 const PAUSE_MIN: Duration = Duration::from_millis(5);
 const PAUSE_MAX: Duration = Duration::from_millis(200);
 
-/// Looks at a condition again and again until it holds: `true`; or until so much time has passed: `false`.
+/// Polls `condition` until it holds. Returns `false` on timeout.
 pub fn await_until(deadline: Duration, mut condition: impl FnMut() -> bool) -> bool {
     let begun = Instant::now();
     loop {

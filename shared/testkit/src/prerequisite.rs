@@ -1,4 +1,4 @@
-//! What a test needs of the machine. A check that is skipped says so, and fails in CI.
+//! Reports checks that are skipped for lack of a prerequisite. In CI, a skip is a failure.
 
 use std::env;
 use std::io::{self, Write};

@@ -1,4 +1,4 @@
-//! Processes by their id: signals, and what `/proc` tells of them.
+//! Signals processes, and inspects them through `/proc`.
 
 use std::fs;
 use std::os::unix::ffi::OsStrExt;
@@ -8,33 +8,32 @@ use rustix::process::{Pid, kill_process};
 
 pub(crate) use rustix::process::Signal;
 
-/// The variable that every program started in a lab carries, and hands on to what it starts itself.
+/// The environment variable that marks every process started in a lab, and its descendants.
 pub(crate) const MARK: &str = "DYNAMO_TESTKIT_HOME";
 
-/// Sends a signal; `false` if there is no such process (any more).
+/// Sends a signal. Returns `false` if the process does not exist.
 pub(crate) fn signal(pid: i32, signal: Signal) -> bool {
     Pid::from_raw(pid).is_some_and(|pid| kill_process(pid, signal).is_ok())
 }
 
-/// The letter that the kernel gives for a process: `R`, `S`, `T` for stopped, `Z` for ended and not yet collected;
-/// `None`: there is none.
+/// The process state, such as `R`, `S`, `T` (stopped) or `Z` (zombie). `None` if the process does not exist.
 pub(crate) fn state(pid: i32) -> Option<char> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    // The name in brackets may itself hold brackets and blanks, so the state is looked for behind the last one.
+    // The parenthesised name may contain parentheses and spaces, so split at the last `)`.
     stat.rsplit_once(')')?.1.trim_start().chars().next()
 }
 
-/// Whether a process runs, or could: a stopped one is alive, one that has ended and was not collected is not.
+/// Whether a process is alive. A stopped process is, and a zombie is not.
 ///
-/// Its threads are asked, each for itself: a killed process shows as ended as soon as its first thread is, while another
-/// may still be on its way out and hold the port.
+/// Every thread is checked: a killed process appears dead once its main thread exits, while another thread
+/// may still hold the port.
 pub fn is_alive(pid: i32) -> bool {
     let Ok(threads) = fs::read_dir(format!("/proc/{pid}/task")) else { return false };
     let ids = threads.flatten().filter_map(|thread| thread.file_name().to_str()?.parse().ok());
     ids.filter_map(state).any(|state| !matches!(state, 'Z' | 'X'))
 }
 
-/// Every live process that carries the mark of that home, whoever started it.
+/// All live processes marked with this home, regardless of their parent.
 pub(crate) fn marked(home: &Path) -> Vec<i32> {
     let wanted = [MARK.as_bytes(), b"=", home.as_os_str().as_bytes()].concat();
     let carries = |pid: i32| {

@@ -74,7 +74,7 @@ impl Relay {
 }
 
 impl Rules {
-    /// An end without a number is a tool.
+    /// An endpoint without a node number is a tool.
     fn drops(&mut self, from: Option<usize>, to: Option<usize>, bytes: usize) -> bool {
         match (from, to) {
             (Some(one), Some(other)) => {

@@ -1,27 +1,27 @@
-//! What is typed in a text: the commands of its ```console blocks, behind their prompts.
+//! Extracts commands from the `console` code blocks of a Markdown file.
 //!
 //! ```text
-//! a$ cat > file <<'EOF'        a command on the machine `a`, with the lines up to EOF
-//! $ dynamo-ctl status          # exits 11: a command that ends with this code
-//! milk                         a line without a prompt is what the command before it writes
+//! a$ cat > file <<'EOF'        a command on machine `a`, with the lines up to EOF
+//! $ dynamo-ctl status          # exits 11: the expected exit status
+//! milk                         a line without a prompt is the previous command's output
 //! ```
 
 use dynamo_handouts::prose::code_blocks;
 
-/// A command that somebody who follows the text types.
+/// A command from a transcript.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Step {
-    /// Where: what stands before the prompt; empty where there is only one place.
+    /// The machine name before the prompt. Empty if there is only one machine.
     pub machine: String,
-    /// What, with all its lines.
+    /// The command, including any here-document.
     pub command: String,
-    /// How it ends.
+    /// The expected exit status.
     pub code: i32,
-    /// What it writes, as far as the text shows it.
+    /// The expected output, if the transcript shows any.
     pub output: Vec<String>,
 }
 
-/// The commands of a text in their order.
+/// Parses the commands in `text`, in order.
 pub fn steps(text: &str) -> Vec<Step> {
     let mut steps = Vec::new();
     for lines in code_blocks(text, "console") {
@@ -58,7 +58,7 @@ fn read(lines: &str, steps: &mut Vec<Step>) {
     }
 }
 
-/// A prompt is a word or nothing, `$` and a blank.
+/// Splits a line at its prompt: an optional machine name, `$` and a space.
 fn prompted(line: &str) -> Option<(&str, &str)> {
     let (machine, command) = line.split_once("$ ")?;
     machine.chars().all(char::is_alphanumeric).then_some((machine, command))

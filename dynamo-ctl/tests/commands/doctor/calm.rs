@@ -1,5 +1,5 @@
-//! Everybody is there: settings that promise little, siblings, load on few keys, a node that is kept from its processor, clocks
-//! and certificates.
+//! Findings with all members up: weak quorums, siblings, hot keys, scheduling stalls, clocks and
+//! certificates.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -11,10 +11,9 @@ use dynamo_testkit::{await_until, patience::PATIENCE};
 
 use super::fixture::{Fixture, LONG};
 
-/// What is over is told for a second only.
+/// Makes past findings expire after one second.
 const NOW: &str = "recent=1s";
 
-/// What is found here.
 pub(crate) const PROVOKES: &[Check] = &[
     Check::Objective,
     Check::AuthorityChange,
@@ -47,7 +46,7 @@ fn findings_where_everybody_is_there() {
     fixture.end(PROVOKES);
 }
 
-/// A machine that does other things, too, is not what this is about.
+/// A healthy cluster has no findings, apart from those that a busy test machine can cause.
 fn nothing(fixture: &Fixture) {
     let line = [
         "doctor",
@@ -103,18 +102,18 @@ fn siblings(fixture: &mut Fixture) {
     fixture.gone(Check::SiblingLimit, None, &[NOW]);
 }
 
-/// Many keys are asked for a little, and one of them very often.
+/// Light load on many keys, and heavy load on one.
 fn load(fixture: &mut Fixture) {
     fixture.expect(0, "bench --prefix cold: --keys 250 --count 1 --warm-up 0s --concurrency 8");
     let hot = "bench --prefix hot: --keys 1 --count 1200 --warm-up 0s --reads 100 --concurrency 16";
     let rates = ["hot-rate=1/s", "hot-range=8x", "hot-key=20%"];
-    // At such a low threshold, the key of the step before may be found first.
+    // At such a low threshold, the key from the previous step may be reported first.
     assert!(await_until(4 * PATIENCE, || {
         let key = fixture.find_by(Check::HotKey, None, &rates, |fixture| _ = fixture.expect(0, hot));
         fixture.expect(0, &key.command);
         key.shows("`hot:0` in bucket ")
     }));
-    // A range is hot only beside others that are asked for in the same seconds.
+    // A range is hot only relative to others that have traffic at the same time.
     let uneven =
         "bench --prefix cold: --keys 250 --no-fill --distribution zipf --count 1200 --warm-up 0s --reads 100";
     let range = fixture.find_by(Check::HotRange, None, &rates, |fixture| _ = fixture.expect(0, uneven));
@@ -125,7 +124,7 @@ fn load(fixture: &mut Fixture) {
     fixture.gone(Check::HotRange, None, &[NOW, "hot-rate=1/s"]);
 }
 
-/// Nothing here fills a disk; but whoever wants all of it free is told how much is.
+/// Triggers the finding by requiring 100% free space, instead of filling the disk.
 fn disk(fixture: &mut Fixture) {
     let found = fixture.find(Check::Disk, Some("node-1"), &["disk-free=100%"]);
     assert!(found.shows("used by the store") && found.what.contains("only"), "{found:?}");
@@ -133,7 +132,7 @@ fn disk(fixture: &mut Fixture) {
     fixture.gone(Check::Disk, None, &[]);
 }
 
-/// Writes reach their quorum by the others while one is frozen, and what it answers afterwards is late.
+/// Freezes a node during writes. The others meet the quorum, and it responds late.
 fn frozen(fixture: &mut Fixture) {
     let pulse = |fixture: &Fixture| {
         fixture.cluster.freeze(3);
@@ -150,7 +149,7 @@ fn frozen(fixture: &mut Fixture) {
     fixture.await_healthy();
 }
 
-/// A node's certificate runs out in days, and so does the one that the tool shows.
+/// Certificates close to expiry: first a node's, then the profile's.
 fn certificates(fixture: &mut Fixture) {
     let (authority, node) = (fixture.authority(), fixture.cluster.node(2));
     symlink(&authority, fixture.lab.path().join("authority")).unwrap();
@@ -195,12 +194,12 @@ pub(super) fn preload_library(fixture: &Fixture) -> String {
     library.display().to_string()
 }
 
-/// A node of a machine whose clock is a minute ahead, and whose disk is slow.
+/// Restarts a node with a slow disk and a clock that is a minute ahead.
 fn clock(fixture: &mut Fixture) {
     let library = preload_library(fixture);
     fixture.cluster.kill9(3);
     fixture.cluster.restart_with(3, &[("LD_PRELOAD", &library), ("CLOCK_AHEAD_S", "60"), ("SYNC_MS", "200")]);
-    // Its answers may be found slow before its disk is.
+    // The finding may report slow responses before it identifies the disk.
     let names_the_disk = || {
         _ = fixture.run("put slow again --update --w 3");
         fixture.run("doctor --only slow-replica").text().contains("the disk of node-3 is slow since ")
@@ -227,7 +226,7 @@ fn clock(fixture: &mut Fixture) {
     fixture.await_healthy();
 }
 
-/// From its next start on a node has the authority's certificate in a file of its own.
+/// Gives node-3 a private copy of `ca.pem` from its next start, so that it misses the CA rotation.
 fn believe_only_the_old_authority(fixture: &Fixture) {
     let (shared, own) = (fixture.authority().join("ca.pem"), fixture.cluster.node(3).join("ca.pem"));
     fs::copy(&shared, &own).unwrap();
@@ -238,8 +237,7 @@ fn believe_only_the_old_authority(fixture: &Fixture) {
     fs::write(file, changed).unwrap();
 }
 
-/// The authority is replaced: its successor's certificate is given to the nodes, and one of them is forgotten. Then an operator
-/// comes who has a certificate of the new one.
+/// Rotates the CA on all nodes but one, which then rejects an operator certificate from the new CA.
 fn refused(fixture: &mut Fixture) {
     let successor = fixture.lab.path().join("successor");
     let next = "cert init --successor-of authority/ca.pem --dir successor --days 30 --no-passphrase";

@@ -1,4 +1,4 @@
-//! The ring changes while somebody is missing, and a member is shut out by its certificate.
+//! Findings during a ring change with a node down, and after a member's certificate is revoked.
 
 use std::fs;
 
@@ -7,10 +7,9 @@ use dynamo_testkit::{await_until, patience::PATIENCE};
 
 use super::fixture::{Fixture, LONG};
 
-/// Comparisons come often enough for three of them to be awaited.
+/// Runs anti-entropy often enough that the test can wait for three rounds.
 const COMPARES_OFTEN: &str = "[core]\nrepair_interval_ms = 1000\n";
 
-/// What is found here.
 pub(crate) const PROVOKES: &[Check] = &[
     Check::Staged,
     Check::Operation,
@@ -30,7 +29,7 @@ pub(crate) const PROVOKES: &[Check] = &[
 #[test]
 fn findings_while_the_ring_changes_and_a_member_is_shut_out() {
     let mut fixture = Fixture::new("16", COMPARES_OFTEN);
-    // Where one replica is enough for a write, a new owner has to be compared with every old one.
+    // With W=1, a new owner must sync with every old owner.
     fixture.expect(0, "bucket set fast --create --r 3 --w 1");
     fixture.expect(0, "bench --prefix move: --keys 30 --value-size 4KiB --count 1 --warm-up 0s --reads 0");
     waits(&mut fixture);
@@ -54,7 +53,7 @@ fn waits(fixture: &mut Fixture) {
     fixture.gone(Check::NotAdmitted, None, &[]);
 }
 
-/// An old owner dies before a new one was compared with it.
+/// An old owner fails before the new owner has synced with it.
 fn stalls(fixture: &mut Fixture) {
     let paused = fixture.find(Check::Paused, None, &[]);
     assert!(paused.severity == "warning" && paused.shows("handed off"), "{paused:?}");
@@ -89,7 +88,7 @@ fn stalls(fixture: &mut Fixture) {
     fixture.await_healthy();
 }
 
-/// One key has nearly all the bytes, and no ring spreads one key: three of four hold it.
+/// One key has nearly all the data. It cannot be spread, so three of the four nodes hold it.
 fn skew(fixture: &mut Fixture) {
     fs::write(fixture.lab.path().join("large"), vec![b'x'; 900_000]).unwrap();
     fixture.expect(0, "put large @large --w 3");
@@ -99,7 +98,8 @@ fn skew(fixture: &mut Fixture) {
     fixture.gone(Check::Skew, None, &[]);
 }
 
-/// A member's certificate is revoked while it is away: nobody speaks to it any more, and it is not told why. The tool does.
+/// Revokes a member's certificate while it is down. Its peers reject it without a reason, but `doctor` gives
+/// one.
 fn shut_out(fixture: &mut Fixture) {
     let certificate = fixture.cluster.node(4).join("node-4.pem");
     let serial = fixture.json(0, &format!("cert inspect {}", certificate.display()))["serial"]
@@ -109,7 +109,7 @@ fn shut_out(fixture: &mut Fixture) {
     fixture.cluster.freeze(4);
     fixture.find_as("critical", Check::Down, Some("node-4"), &[]);
     fixture.expect(0, &format!("cert revoke --serial {serial} --confirm={serial} --timeout 5s"));
-    // Whatever of the revocation is on its way to it, of this there is nothing.
+    // The revocation may already be in flight to the node, but this change cannot reach it.
     fixture.expect(0, "bucket set later --create --timeout 5s");
     fixture.cluster.thaw(4);
     let old = fixture.find(Check::OldState, Some("node-4"), &[]);
@@ -130,7 +130,7 @@ fn shut_out(fixture: &mut Fixture) {
     assert!(compared.code == 3 || compared.stderr.contains("node-4"), "{compared:?}");
 }
 
-/// It loses its data while it is shut out; then it gets another certificate, and is refilled.
+/// The revoked member loses its data, gets a new certificate and is rebuilt.
 fn empty(fixture: &mut Fixture) {
     fixture.cluster.kill9(4);
     fs::remove_dir_all(fixture.cluster.node(4).join("data")).unwrap();

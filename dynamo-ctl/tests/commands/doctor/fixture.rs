@@ -1,4 +1,4 @@
-//! A cluster, and `doctor` run against it until a finding appears or goes.
+//! Runs `doctor` against a cluster until a finding appears or clears.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -7,20 +7,20 @@ use dynamo_client::findings::Check;
 use dynamo_testkit::{Cluster, Lab, Output, await_until, patience::PATIENCE};
 use serde_json::Value;
 
-/// How long one program waits for something. The testkit gives up on one that runs for a minute.
+/// The timeout of one waiting command. It must stay below the testkit's time limit for a program.
 pub(crate) const LONG: &str = "50s";
 
-/// How often it is waited for so long, before it is given up.
+/// The number of attempts for a waiting command.
 const TRIES: usize = 4;
 
-/// A cluster, and what was provoked on it.
+/// A cluster, and the findings triggered on it so far.
 pub(crate) struct Fixture {
     pub(crate) lab: Lab,
     pub(crate) cluster: Cluster,
     provoked: Vec<Check>,
 }
 
-/// What the doctor says.
+/// A finding reported by `doctor`.
 #[derive(Debug)]
 pub(crate) struct Found {
     pub(crate) severity: String,
@@ -43,14 +43,14 @@ impl Found {
         }
     }
 
-    /// Whether any line that shows it has this in it.
+    /// Whether any line of evidence contains `text`.
     pub(crate) fn shows(&self, text: &str) -> bool {
         self.evidence.iter().any(|line| line.contains(text))
     }
 }
 
 impl Fixture {
-    /// A cluster of three whose nodes have these lines at the end of their files.
+    /// Starts three nodes with `lines` appended to their configuration.
     pub(crate) fn new(partitions: &str, lines: &str) -> Self {
         let lab = Lab::new();
         let mut cluster = lab.dev(&["--partitions", partitions]);
@@ -77,7 +77,7 @@ impl Fixture {
         self.patient(&["health", "--until", whole, "--watch=200ms", "--timeout", LONG]).expect_code(0);
     }
 
-    /// Runs what waits for something, again if that has not come.
+    /// Runs a waiting command, and retries if it times out.
     pub(crate) fn patient(&self, line: &[&str]) -> Output {
         let tries = (1..TRIES).map(|_| self.ctl(line)).find(|output| !matches!(output.code, 7 | 8));
         tries.unwrap_or_else(|| self.ctl(line))
@@ -87,12 +87,12 @@ impl Fixture {
         self.lab.ctl(line)
     }
 
-    /// A line without quotes, as it is typed.
+    /// Runs a space-separated command line. Quoting is not supported.
     pub(crate) fn run(&self, line: &str) -> Output {
         self.lab.ctl(&line.split(' ').collect::<Vec<_>>())
     }
 
-    /// The same, which has to end like this.
+    /// Runs a command line and asserts its exit status.
     pub(crate) fn expect(&self, code: i32, line: &str) -> Output {
         self.run(line).expect_code(code)
     }
@@ -102,18 +102,18 @@ impl Fixture {
         serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{error}: {output:?}"))
     }
 
-    /// Where the cluster's authority lies.
+    /// The directory of the cluster's CA.
     pub(crate) fn authority(&self) -> PathBuf {
         self.cluster.directory().join("certificates")
     }
 
-    /// Waits for a finding, and looks whether it has all that a finding has to have.
+    /// Waits for a finding, and checks that it has a summary, evidence and an explanation.
     pub(crate) fn find(&mut self, code: Check, node: Option<&str>, thresholds: &[&str]) -> Found {
         let told = self.doctor(code, &format!("any(.items[]; {})", about(node)), thresholds);
         self.note(code, node, &told)
     }
 
-    /// The same for one that is a note at first, or a warning.
+    /// Like [`Self::find`], but waits until the finding escalates to `severity`.
     pub(crate) fn find_as(
         &mut self,
         severity: &str,
@@ -129,7 +129,7 @@ impl Fixture {
         self.note(code, node, &told)
     }
 
-    /// Brings about a finding by doing something again and again.
+    /// Repeats `act` until the finding appears.
     pub(crate) fn find_by(
         &mut self,
         code: Check,
@@ -165,7 +165,7 @@ impl Fixture {
         found
     }
 
-    /// Waits until a finding is gone.
+    /// Waits until a finding clears.
     pub(crate) fn gone(&self, code: Check, node: Option<&str>, thresholds: &[&str]) {
         self.doctor(code, &format!("all(.items[]; .until_ms or ({} | not))", about(node)), thresholds);
     }
@@ -197,7 +197,7 @@ impl Fixture {
         serde_json::from_str(output.text().lines().last().unwrap()).unwrap()
     }
 
-    /// Everything that was to be provoked was.
+    /// Asserts that all the given findings were triggered.
     pub(crate) fn end(self, promised: &[Check]) {
         let missing: Vec<&Check> = promised.iter().filter(|code| !self.provoked.contains(code)).collect();
         assert!(missing.is_empty(), "nobody has provoked {missing:?}");
@@ -208,7 +208,7 @@ fn adjusted<'a>(thresholds: &[&'a str]) -> Vec<&'a str> {
     thresholds.iter().flat_map(|threshold| ["--threshold", threshold]).collect()
 }
 
-/// What holds of a finding that is about this node, or just of a finding.
+/// A jq condition that matches findings about `node`, or all findings for `None`.
 fn about(node: Option<&str>) -> String {
     node.map_or_else(|| "true".to_owned(), |node| format!(".node == \"{node}\""))
 }
@@ -217,7 +217,6 @@ fn is_about(finding: &Value, node: Option<&str>) -> bool {
     node.is_none_or(|node| finding["node"] == node)
 }
 
-/// Writes lines to the end of a file.
 pub(crate) fn append(file: &Path, lines: &str) {
     let text = fs::read_to_string(file).unwrap();
     fs::write(file, format!("{text}\n{lines}")).unwrap();

@@ -1,16 +1,17 @@
-//! Every finding of `doctor`, provoked on real clusters: what it says, what it shows, and, where that can be, that its command
-//! is understood and the finding goes when it is mended. A code that nobody provokes fails the test by its name.
+//! Triggers every `doctor` finding on a real cluster and checks its summary and evidence. Where possible, it
+//! also checks that the suggested command works and that the finding clears after the fix. A finding without
+//! a scenario fails the test.
 //!
-//! | room | what befalls its cluster |
+//! | module | scenario |
 //! |---|---|
-//! | `fixture` | a cluster, and a doctor who is asked about it |
-//! | `calm` | load, siblings, certificates, clocks: everybody is there |
-//! | `quorums` | nodes die, and come back |
-//! | `change` | the ring changes, and a member is shut out |
-//! | `rot` | disks lose, keep and bring back what they should not |
+//! | `fixture` | helpers that run `doctor` against a cluster |
+//! | `calm` | load, siblings, certificates and clocks, with all members up |
+//! | `quorums` | nodes fail and recover |
+//! | `change` | the ring changes, and a member's certificate is revoked |
+//! | `rot` | blocked tombstone collection, a stale store and corruption |
 //! | `integrity` | data directories are removed, and the last copy of data is corrupted |
 //! | `zones` | a distant zone is drained, cut off and healed |
-//! | `clients`, `maintenance`, `network` | incidents that `dynamo-top` must name too, checked by `incident` |
+//! | `clients`, `maintenance`, `network` | incidents that `dynamo-top` must report too, checked by `incident` |
 
 mod calm;
 mod change;
@@ -28,7 +29,7 @@ use std::collections::BTreeSet;
 
 use dynamo_client::findings::Check;
 
-/// What is not provoked here, with the reason.
+/// Findings without a scenario here, and the reason for each.
 const NOT_PROVOKED: [(Check, &str); 8] = [
     (Check::OwnClock, "it befalls the tool, not the cluster: `calm` looks for it in its own way"),
     (
@@ -49,7 +50,7 @@ const NOT_PROVOKED: [(Check, &str); 8] = [
     (Check::Twin, "so does this one"),
 ];
 
-/// Each scene fails if anything of its list was not found on its cluster.
+/// The lists are reliable, because each scenario fails unless it triggers all the findings in its list.
 #[test]
 fn every_finding_there_is_has_a_scene_that_provokes_it() {
     let scenes = [

@@ -1,4 +1,4 @@
-//! Nodes die, and come back: who is missed, what is kept for them, and what is not served meanwhile.
+//! Findings while nodes fail and recover: down nodes, pending hints and lost quorums.
 
 use std::fs;
 
@@ -6,14 +6,13 @@ use dynamo_client::findings::Check;
 
 use super::fixture::{Fixture, append};
 
-/// A clock holds one entry, and may be cut at once.
+/// Limits vector clocks to one entry, and allows immediate truncation.
 const SHORT_CLOCKS: &str = "[core]\nclock_entries_max = 1\nclock_entry_age_min_ms = 1\n";
 
-/// Every key is written once more, in place of what is there.
+/// Overwrites every key.
 const WRITE_AGAIN: &str =
     "bench --prefix key: --keys 24 --no-fill --count 96 --warm-up 0s --reads 0 --concurrency 4";
 
-/// What is found here.
 pub(crate) const PROVOKES: &[Check] = &[
     Check::Restarts,
     Check::Down,
@@ -94,7 +93,7 @@ fn one_is_down(fixture: &mut Fixture) {
     fixture.gone(Check::NoQuorum, None, &[]);
 }
 
-/// The second dies, and the first is started anew with nobody to compare itself with; then all come back.
+/// Kills node-2 as well, and restarts node-1 with no peer to catch up from. Then all nodes recover.
 fn one_is_alone(fixture: &mut Fixture) {
     fixture.cluster.kill9(2);
     let lost = fixture.find(Check::NoQuorum, None, &[]);

@@ -1,4 +1,4 @@
-//! Disks: what waits to be forgotten, what an old copy brings back, records that have rotted, and a table that cannot be read.
+//! Storage findings: blocked tombstone collection, a stale store, corrupt records and unreadable tables.
 
 use std::fs;
 use std::path::Path;
@@ -9,14 +9,13 @@ use dynamo_testkit::{await_until, patience::PATIENCE};
 
 use super::fixture::{Fixture, LONG};
 
-/// What is deleted goes soon; there are tables on the disk soon; and what cannot be read is asked for a few times more.
+/// Purges tombstones early, flushes tables early, and retries failed reads quickly.
 const LINES: &str = "[core]\nrequest_timeout_max_ms = 4000\nreap_after_ms = 4500\nreap_interval_ms = 500\nretry_after_ms = 1000\n\n\
                      [store]\nmemtable_bytes = 400000\ncache_bytes = 0\n";
 
-/// Keys that nobody deletes.
+/// The number of keys that are never deleted.
 const KEYS: u64 = 160;
 
-/// What is found here.
 pub(crate) const PROVOKES: &[Check] =
     &[Check::DamagedRecords, Check::Quarantine, Check::Reaping, Check::StalledRepair];
 
@@ -39,7 +38,7 @@ fn findings_of_disks() {
     fixture.end(PROVOKES);
 }
 
-/// A key is deleted while one who has it is away.
+/// Deletes a key while one of its replicas is down.
 fn held_up(fixture: &mut Fixture, copied: &Path) {
     fixture.cluster.kill9(1);
     replace(&fixture.cluster.node(1).join("data"), copied);
@@ -53,7 +52,7 @@ fn held_up(fixture: &mut Fixture, copied: &Path) {
     assert!(await_until(3 * PATIENCE, is_reaped), "not reaped: {:?}", fixture.run("repair status"));
 }
 
-/// Its disk is lost, and the copy from before is brought back, which has what everybody else has forgotten.
+/// Restores node-1 from an old copy, which still has the key that the others have purged.
 fn brought_back(fixture: &mut Fixture, copied: &Path) {
     fixture.cluster.kill9(1);
     replace(copied, &fixture.cluster.node(1).join("data"));
@@ -73,7 +72,7 @@ fn brought_back(fixture: &mut Fixture, copied: &Path) {
     fixture.gone(Check::Quarantine, None, &[]);
 }
 
-/// A few rows of a node that is stopped are changed behind its back.
+/// Corrupts a few records of a stopped node.
 fn damaged(fixture: &mut Fixture) {
     fixture.cluster.terminate(2);
     damage_records(&fixture.cluster.node(2).join("data"), 3);
@@ -91,8 +90,8 @@ fn damaged(fixture: &mut Fixture) {
     fixture.await_healthy();
 }
 
-/// A bit flips in a table: the node mends that by itself, and is refilled. Then most of its tables are no longer what was written while it
-/// runs: it cannot take them apart any more, says that reading back does not get on, and leaves them aside at its next start.
+/// A node recovers from a flipped byte in a table by itself. Then most of its tables are overwritten while it
+/// runs: verification stalls, and the node discards them at its next start.
 fn unreadable(fixture: &mut Fixture) {
     assert!(await_until(PATIENCE, || !tables(&fixture.cluster.node(3).join("data")).is_empty()), "no tables");
     fixture.cluster.terminate(3);
@@ -107,7 +106,7 @@ fn unreadable(fixture: &mut Fixture) {
     let whole = fixture.json(0, &verify);
     assert_eq!(whole["items"][0]["told"]["records"], KEYS, "{whole}");
 
-    // What it has read since its start it would know by heart.
+    // Restart to clear the caches, which would hide the corruption.
     fixture.cluster.terminate(3);
     fixture.cluster.restart(3);
     fixture.await_healthy();
@@ -130,7 +129,7 @@ fn await_refilled(fixture: &Fixture) {
     assert!(await_until(PATIENCE, || records(fixture) == 3 * KEYS), "{:?}", fixture.run("status"));
 }
 
-/// How many records all nodes hold together.
+/// The total number of records on all nodes.
 fn records(fixture: &Fixture) -> u64 {
     let status: serde_json::Value =
         serde_json::from_slice(&fixture.run("status -o json").stdout).unwrap_or_default();
@@ -138,7 +137,7 @@ fn records(fixture: &Fixture) -> u64 {
     nodes.map(|node| node["records"].as_u64().unwrap_or(0)).sum()
 }
 
-/// A copy of a folder, in place of what is there.
+/// Replaces the directory `to` with a copy of `from`.
 fn replace(from: &Path, to: &Path) {
     if to.exists() {
         fs::remove_dir_all(to).unwrap();

@@ -65,7 +65,7 @@ impl Shop {
         self.ok(&format!("set add -b {bucket} binary --encoding hex '' ff00 0a"));
     }
 
-    /// Whether the keys are as [`Self::fill`] made them.
+    /// Asserts that the keys have the values written by [`Self::fill`].
     #[track_caller]
     fn assert_filled(&self, bucket: &str) {
         assert_eq!(self.ok(&format!("counter get -b {bucket} visits")), "7\n");

@@ -1,4 +1,4 @@
-//! Typed keys in the commands that are not made for them.
+//! Typed keys in general-purpose commands.
 
 use serde_json::json;
 
