@@ -4,20 +4,20 @@ use shared::id::{BucketId, NodeId};
 use shared::token::PartitionId;
 use shared::wire::repair::ComparisonPurpose;
 
-/// What a comparison is for.
+/// The reason for an anti-entropy exchange.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
-    /// This node has started, and has to find out what it missed.
+    /// This node has restarted, and may have missed writes.
     CatchUp,
     /// This node is a new owner.
     Fill,
-    /// The peer has an old copy that is to go.
+    /// The peer wants to drop an old copy.
     Verify,
-    /// It is time, or the peer has returned.
+    /// The repair interval has elapsed, or the peer is back up.
     Scheduled,
     /// The peer has found a difference.
     Invited,
-    /// An administrator wants it.
+    /// An administrator requested a repair.
     Demanded,
 }
 
@@ -30,7 +30,7 @@ impl Purpose {
         matches!(self, Self::Scheduled | Self::Invited | Self::Demanded)
     }
 
-    /// The same, as an onlooker is told of it.
+    /// Converts to the type used in status reports.
     pub(crate) fn shown(self) -> ComparisonPurpose {
         match self {
             Self::CatchUp => ComparisonPurpose::CatchUp,
@@ -42,23 +42,24 @@ impl Purpose {
         }
     }
 
-    /// Whether the peer is told what differed. One who was told does not tell back: what goes on differing would never end.
+    /// Whether the peer is invited to pull the differing partitions too. An invited node never invites back,
+    /// or a persistent difference would loop forever.
     pub(crate) fn invites(self) -> bool {
         matches!(self, Self::CatchUp | Self::Scheduled | Self::Demanded)
     }
 }
 
-/// A comparison that another module wants.
+/// Another module's request for an exchange.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Want {
     pub(crate) peer: NodeId,
     pub(crate) partition: PartitionId,
     pub(crate) purpose: Purpose,
-    /// The epoch of the partition that it is wanted in: what was found in another is no answer.
+    /// The partition's placement version. A result from another version does not satisfy the request.
     pub(crate) epoch: u64,
 }
 
-/// Comparisons that an administrator wants.
+/// The exchanges with one peer that an administrator requested.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Demand {
     pub(crate) peer: NodeId,
@@ -66,62 +67,62 @@ pub(crate) struct Demand {
     pub(crate) bucket: Option<BucketId>,
 }
 
-/// What became of them since the last report.
+/// The progress of a requested repair since the last report.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct Report {
     pub(crate) compared: Vec<PartitionId>,
-    /// Those of which the peer has no whole copy.
+    /// Partitions of which the peer has no complete copy.
     pub(crate) absent: Vec<PartitionId>,
     pub(crate) course: Course,
-    /// How often it did not get on.
+    /// How many exchanges stalled and were abandoned.
     pub(crate) given_up: u32,
 }
 
-/// What a comparison has found out.
+/// The result of a completed exchange for one partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Equal {
     pub(crate) partition: PartitionId,
     pub(crate) peer: NodeId,
     pub(crate) purpose: Purpose,
-    /// As in [`Want`]; zero unless another module wanted it.
+    /// As in [`Want`]. Zero unless another module requested the exchange.
     pub(crate) epoch: u64,
-    /// Whether the peer listed records that are lacking here and did not send them.
+    /// Whether the peer listed records that this node lacks, but did not send them.
     pub(crate) has_gaps: bool,
-    /// Whether the peer was not being rebuilt itself.
+    /// False if the peer was itself rebuilding.
     pub(crate) is_peer_intact: bool,
-    /// The metadata version that the peer was known to have stored when the comparison began.
+    /// The metadata version that the peer was known to have stored when the exchange began.
     pub(crate) peer_version: u64,
 }
 
-/// How much a comparison has taken in.
+/// The amount of data that an exchange has received.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct Course {
     pub(crate) records: u64,
     pub(crate) bytes: u64,
-    /// Records that a new owner was to get, and the peer did not send.
+    /// Records that a new owner requested and the peer did not send.
     pub(crate) missing: u64,
 }
 
-/// A partition that is done with.
+/// A partition whose exchange has finished.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Compared {
     pub(crate) partition: PartitionId,
     pub(crate) verdict: Verdict,
 }
 
-/// How a partition was found.
+/// How a partition compared with the peer's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Verdict {
-    /// The same as at the peer.
+    /// The replicas were identical.
     Same,
-    /// Other than at the peer; everything that the peer had is here by now.
+    /// They differed, and this node has now merged the peer's records.
     Differed,
-    /// The peer has no whole copy of it.
+    /// The peer has no complete copy.
     Absent,
 }
 
 impl Report {
-    /// A comparison went on.
+    /// Adds the progress of an exchange.
     pub(crate) fn note(&mut self, compared: &[Compared], course: Course) {
         for Compared { partition, verdict } in compared {
             match verdict {

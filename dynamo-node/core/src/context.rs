@@ -21,48 +21,47 @@ use crate::state::Edition;
 use crate::store::{LaneOp, Query, Raise, StoreOp, Ticket};
 use crate::time::{Instant, Now, Timestamp};
 
-/// Who asked for an operation, and is to be answered.
+/// The origin of an operation, which receives its response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Caller {
     /// A client of this node.
     Client(CallId),
-    /// Another node, for a client of its own.
+    /// A peer that forwarded its client's request.
     Node(NodeId, OpId),
-    /// Nobody: a get that is made for the sake of what it repairs.
+    /// An internal get that runs only for its read repair.
     Nobody,
     /// A round of convergent updates on this node, which collects the result itself.
     Round,
 }
 
-/// Where work goes that no request waits for.
+/// The destination of background work, which no request waits for.
 pub(crate) enum Background<'a> {
-    /// In the node's own turn: it waits for its share of the store.
+    /// With exclusive access to the node, work goes through admission control.
     Admitted(&'a mut Admission),
-    /// In a shard's turn: the node is told of it, and hears of its completions.
+    /// In a shard, work is passed to the node, which receives its completions.
     HandedOver(&'a mut HandedOver),
 }
 
-/// What a shard leaves to the node's background work.
+/// The background work that a shard passes to the node.
 #[derive(Debug, Default)]
 pub(crate) struct HandedOver {
-    /// Work of the store whose completions go to other modules.
+    /// Store operations whose completions go to modules outside the shard.
     pub(crate) work: Vec<(Ticket, Pending)>,
     /// Whether a read has failed because an owner has not caught up.
     pub(crate) is_urgent: bool,
 }
 
-/// What a module has at hand.
+/// The state and outputs that every handler borrows for the duration of one input.
 pub(crate) struct Context<'a> {
     pub(crate) now: Now,
-    /// The wall clock that requests go by: this node's, unless most members disagree with it.
+    /// The wall time for requests: this node's clock, unless most members disagree with it.
     pub(crate) cluster_time: Timestamp,
     pub(crate) me: &'a Me,
     pub(crate) boot: Boot,
-    /// The version that is in force here.
+    /// This node's current metadata version.
     pub(crate) edition: Option<Edition>,
     /// The round-trip time to the farthest member; zero on a LAN.
     pub(crate) farthest_ms: u64,
-    /// Whether this node leaves its work to others.
     pub(crate) is_draining: bool,
     pub(crate) config: &'a Config,
     pub(crate) ids: &'a mut Ids,
@@ -71,19 +70,20 @@ pub(crate) struct Context<'a> {
     pub(crate) background: Background<'a>,
     pub(crate) counters: &'a mut Counters,
     pub(crate) effects: &'a mut Effects,
-    /// What this node says to itself: heard when the input is dealt with.
+    /// Messages from this node to itself. They are delivered after the current input.
     pub(crate) own: &'a mut VecDeque<Body>,
-    /// Rows that were met here and cannot be read: they are refilled when the input is dealt with.
+    /// Corrupt rows found in the local store. Their repair starts after the current input.
     pub(crate) damaged: &'a mut Vec<Row>,
-    /// How long the store took for the request's work that has just completed, in microseconds.
+    /// The duration of the request's store operation that has just completed.
     pub(crate) disk_us: u32,
-    /// While a write is woken: the nodes whose last acknowledgement was for an earlier write, and when that came.
+    /// Set while a write's timer is handled: the nodes whose last acknowledgement was for an earlier write,
+    /// with its arrival time.
     pub(crate) earlier_acknowledgements: Vec<(NodeId, Instant)>,
     pub(crate) timing: crate::measure::Observed,
 }
 
 impl Context<'_> {
-    /// Says something to another node, or to itself.
+    /// Sends a message. One addressed to this node is queued locally.
     pub(crate) fn send(&mut self, to: NodeId, body: Body) {
         if to == self.me.node {
             return self.own.push_back(body);
@@ -94,14 +94,14 @@ impl Context<'_> {
         self.effects.push(Effect::Send(envelope));
     }
 
-    /// Gives something to the store; its completions go to the module that waits.
+    /// Submits a store operation. `pending` identifies the module that receives its completions.
     pub(crate) fn store(&mut self, op: StoreOp, pending: Pending) {
         let value_bytes = if let StoreOp::Lane(op) = &op { op.kind.value_bytes() } else { 0 };
         let ticket = self.ticket(pending, value_bytes);
         self.effects.push(Effect::Store(ticket, op));
     }
 
-    /// Gives a read to the store. If no client waits for it, and it reads rows, it waits for its turn.
+    /// Submits a read. Background reads of rows go through admission control.
     pub(crate) fn query(&mut self, query: Query, pending: Pending) {
         let is_short = matches!(query, Query::Roots { .. } | Query::Sums { .. } | Query::HintedOwners);
         match &mut self.background {
@@ -144,7 +144,7 @@ impl Context<'_> {
         self.throttle().percent
     }
 
-    /// How many records background work may read at once, of so many that it wants.
+    /// Limits a background page of `wanted` records to what admission control allows.
     pub(crate) fn page_records(&self, wanted: usize) -> usize {
         match &self.background {
             Background::Admitted(admission) => admission.page_records(wanted),
@@ -152,25 +152,25 @@ impl Context<'_> {
         }
     }
 
-    /// Background work sends or changes so many records that it has read.
+    /// Charges admission control for records that background work sends or changes.
     pub(crate) fn charge(&mut self, records: usize) {
         if let Background::Admitted(admission) = &mut self.background {
             admission.charge(self.now.monotonic, records);
         }
     }
 
-    /// Gives a read-merge-write of one row to the store.
+    /// Submits a read-merge-write of one row.
     pub(crate) fn lane(&mut self, op: LaneOp, pending: Pending) {
         self.store(StoreOp::Lane(op), pending);
     }
 
-    /// Follows another store to its reap epoch, if this one is one behind; finds out if it is further.
+    /// Advances the local purge epoch to a peer's. The store reports a failure if it is more than one behind.
     pub(crate) fn follow_epoch(&mut self, raise: Raise) {
         let step = ReapStep::Follow { partition: raise.partition, heard: raise.to };
         self.store(StoreOp::Raise(raise), Pending::Reap(step));
     }
 
-    /// Answers a client's request, here or at the node that forwarded it.
+    /// Responds to a client request, directly or through the node that forwarded it.
     pub(crate) fn answer(&mut self, caller: Caller, state_version: u64, result: Result<Answer, Failure>) {
         if let Err(failure) = &result
             && caller != Caller::Nobody
@@ -191,7 +191,7 @@ impl Context<'_> {
         }
     }
 
-    /// Counts a failure that a client is told.
+    /// Counts a failure that is returned to a client.
     pub(crate) fn count_failure(&mut self, failure: &Failure) {
         self.counters.failures += 1;
         let is_refusal = matches!(
@@ -213,22 +213,21 @@ impl Context<'_> {
         }
     }
 
-    /// Answers a call.
     pub(crate) fn reply(&mut self, call: CallId, reply: Reply) {
         self.effects.push(Effect::Reply(call, reply));
     }
 
-    /// Tells whoever watches.
+    /// Emits an event for the log.
     pub(crate) fn publish(&mut self, notice: Notice) {
         self.effects.push(Effect::Publish(notice));
     }
 
-    /// Has something counted.
+    /// Emits a metric event.
     pub(crate) fn measure(&mut self, measure: Measure) {
         self.effects.push(Effect::Measure(measure));
     }
 
-    /// This node's name, for failures.
+    /// This node's name, for error messages.
     pub(crate) fn name(&self) -> String {
         self.me.name.to_string()
     }

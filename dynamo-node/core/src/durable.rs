@@ -12,71 +12,66 @@ use crate::state::Declared;
 use crate::state::consensus::Vote;
 use crate::version::Actor;
 
-/// Who a node is: by its certificate, and by its configuration.
+/// A node's identity, from its certificate and configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Me {
-    /// Its cluster.
     pub cluster: ClusterId,
-    /// Its id.
     pub node: NodeId,
-    /// Its name.
     pub name: Name,
-    /// Where others reach it.
+    /// The address advertised to peers.
     pub address: SocketAddr,
-    /// Its failure zone.
     pub zone: Name,
-    /// The release that it runs.
+    /// The release that this node runs.
     pub program: Program,
 }
 
-/// What the store found when it was opened.
+/// The condition of the store when it was opened.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Recovery {
-    /// It was just created.
+    /// Newly created.
     Fresh,
-    /// It is whole, as far as can be told.
+    /// No loss was detected.
     Intact,
-    /// More than what was in flight is missing or unreadable.
+    /// Data is missing or unreadable, beyond the writes that were in flight.
     LostData,
 }
 
-/// What a node keeps of itself, in one row.
+/// The node's own persistent state, stored as one row.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Kept {
     /// The newest cluster metadata.
     pub declared: Arc<Declared>,
-    /// Whether the store lacks data that it once acknowledged, and was not refilled yet (rule P7). It has to outlive a
-    /// restart: a node that is wiped, and crashes before it is refilled, finds a store that looks whole.
+    /// Whether the store has lost acknowledged data and is not yet rebuilt (rule P7). This is persisted
+    /// because a half-rebuilt store looks intact after a crash.
     pub lacks_data: bool,
-    /// What this node has promised and accepted for the version after it (rule P12).
+    /// This node's promise and accepted value for the next metadata version (rule P12).
     pub vote: Option<Vote>,
-    /// Drawn whenever votes may have been lost with the store, and anew each time: they count again from the version on that names
-    /// it; `None`: nothing was ever lost.
+    /// A random id, redrawn whenever the store may have lost votes. They count again once a metadata version
+    /// records it. `None` if no votes were ever lost.
     pub memory: Option<u64>,
-    /// Whether this node was told that it is no member any more, and how.
+    /// Set once this node has been removed from the cluster.
     pub farewell: Option<Farewell>,
-    /// The start that others have heard of, where that is beyond the store's own count: the next one is above it.
+    /// The boot number known to peers, if it exceeds the store's own counter. The next boot uses a higher
+    /// one.
     pub boot: Boot,
-    /// The highest start of every other member that was heard of, and which incarnation that was: whoever comes back with an older store
-    /// has to hear of it, even if everybody has been restarted since.
+    /// Each peer's highest known boot number, with its incarnation id. This detects a restored store even
+    /// after all nodes have restarted.
     pub lives: BTreeMap<NodeId, (Boot, u64)>,
 }
 
-/// How a node ceased to be a member.
+/// How a node was removed from the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Farewell {
-    /// It has left, or was given up: it serves nothing, at no later start either (invariant M5).
+    /// It left or was declared lost. It never serves again, even after a restart (invariant M5).
     Left,
-    /// The operation that would have made it a full member was taken back: it waits again, and believes nobody who knows less
-    /// than this version of the cluster metadata.
+    /// Its join was cancelled. It is waiting again, and ignores metadata up to `version`.
     Dismissed {
-        /// Which.
         version: u64,
     },
 }
 
 impl Kept {
-    /// What the store of a member keeps that lacks nothing, and has never voted.
+    /// The state of a member that has all its data and has never voted.
     pub fn of(declared: Arc<Declared>) -> Self {
         Self {
             declared,
@@ -90,21 +85,22 @@ impl Kept {
     }
 }
 
-/// Which start comes after these: a store counts its own, and others may have heard of later ones, of a disk that is gone. To be
-/// synced before the node speaks: a number that is used twice shows a store that was brought back from a copy.
+/// The next boot number: above both the store's counter and any that peers have seen from an earlier disk.
+///
+/// It must be synced before the node sends a message, because peers take a reused number for a restored
+/// store.
 pub fn next_boot(counted: Boot, kept: Option<&Kept>) -> Boot {
     kept.map_or(counted, |kept| kept.boot.max(counted)).next()
 }
 
-/// What must survive a restart, as the store kept it.
+/// The persistent state that a node starts from.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Durable {
-    /// Which start this is: persisted before the node was made, never taken from a clock.
+    /// The boot number. It is persisted before the node is created, and never derived from a clock.
     pub boot: Boot,
-    /// How the store was found.
     pub recovery: Recovery,
-    /// What was kept last; `None`: the node belongs to no cluster yet.
+    /// `None` if the node belongs to no cluster yet.
     pub kept: Option<Kept>,
-    /// Every actor that this node ever minted with, in the order in which it began to.
+    /// Every actor that this node has written with, in order of first use.
     pub actors: Vec<Actor>,
 }

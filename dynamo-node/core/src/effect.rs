@@ -12,95 +12,85 @@ use crate::measure::Measure;
 use crate::message::Envelope;
 use crate::store::{StoreOp, Ticket};
 
-/// One thing to do. Effects are to be begun in the order in which they were pushed.
+/// An action for the runtime. Effects must be started in the order in which they were pushed.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Effect {
-    /// Learn where a node can be reached that no cluster metadata names yet.
+    /// Registers an address for a node, which the cluster metadata may not have yet.
     Introduce(NodeId, SocketAddr),
-    /// Send it, if a link stands; losing it is allowed.
+    /// Sends a message if the peer is connected. It may be dropped.
     Send(Envelope),
-    /// Give it to the store.
+    /// Submits a store operation.
     Store(Ticket, StoreOp),
-    /// Answer a call.
+    /// Responds to a call.
     Reply(CallId, Reply),
-    /// Tell whoever watches.
+    /// Emits an event for the log.
     Publish(Notice),
-    /// Count it.
+    /// Records a metric event.
     Measure(Measure),
 }
 
-/// The answer to a call.
+/// The response to a call.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Reply {
-    /// To a client.
     Client(Response),
-    /// To an onlooker. What only the store knows is filled in by whoever holds the store.
+    /// A status response. The runtime fills in the fields that only the store knows.
     Look(LookResult),
-    /// To an administrator.
     Admin(AdminResult),
 }
 
-/// What is worth a line in the log.
+/// An event for the log.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Notice {
-    /// A version of the cluster metadata is in force here.
+    /// This node has adopted a metadata version.
     Adopted {
-        /// Which.
         version: u64,
     },
-    /// Another node has a state of another lineage, or another of the same version: it was not taken.
+    /// A peer's metadata was rejected: it has an unrelated lineage, or different contents at the same
+    /// version.
     Forked {
-        /// Who.
         node: NodeId,
     },
-    /// This node sees another differently.
+    /// The failure detector has changed a peer's status.
     Liveness {
-        /// Whom.
         node: NodeId,
-        /// How.
         liveness: Liveness,
     },
-    /// Every partition held here has been compared; "not found" counts.
+    /// Every partition has caught up, so this node's "not found" counts towards quorums.
     Compared,
     /// This node lost data in these partitions, and had no intact replica to rebuild them from. Published before the
     /// node state stops recording the loss.
     Unrecovered(Vec<shared::token::PartitionId>),
     /// All hints for a node were delivered.
     HandoffDone {
-        /// For whom.
         node: NodeId,
     },
-    /// This node was told that it is no member any more.
+    /// This node has been removed from the cluster.
     Left,
-    /// The operation that would have made this node a full member was taken back: it waits again.
+    /// This node's join was cancelled, and it is waiting again.
     Dismissed,
-    /// This node was told to leave its work to others, or to do its share again.
+    /// This node has started or stopped draining.
     Draining {
-        /// Whether it leaves it to others.
         is_draining: bool,
     },
-    /// Something is wrong that a person should know, in words.
+    /// A problem that an operator should know about.
     Warning(String),
-    /// This program has made a mistake, in words: it was noticed, and cost what it names and no more.
+    /// A bug was detected. Its impact is limited to what the message describes.
     Defect(String),
 }
 
-/// What one input made necessary, in order.
+/// The effects of handling an input, in order.
 #[derive(Debug, Default)]
 pub struct Effects(Vec<Effect>);
 
 impl Effects {
-    /// Adds one.
     pub fn push(&mut self, effect: Effect) {
         self.0.push(effect);
     }
 
-    /// Takes all of them out.
     pub fn drain(&mut self) -> impl Iterator<Item = Effect> + '_ {
         self.0.drain(..)
     }
 
-    /// Whether there are none.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

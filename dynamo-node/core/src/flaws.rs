@@ -1,33 +1,33 @@
 //! Deliberate protocol bugs. Only the simulator enables them, to test its own checks.
 
-/// Each breaks one rule. A node of the product has none: they cannot be configured.
+/// Each flag breaks one safety rule. They cannot be set in a node's configuration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a rule of its own")]
 pub struct Flaws {
-    /// A proposer pushes its own value, whatever it finds accepted (rule P12).
+    /// A proposer ignores previously accepted values (rule P12).
     pub ignores_accepted: bool,
-    /// An acceptor takes a ballot below the one that it has promised (rule P12).
+    /// An acceptor accepts a ballot below its promise (rule P12).
     pub ignores_ballots: bool,
-    /// A write that moves counts a new owner towards the old list too (rule P14).
+    /// A write to a moving partition counts new owners towards the old list's quorum (rule P14).
     pub counts_joiners: bool,
-    /// A new owner calls itself complete without having compared itself with anyone (rule P14).
+    /// A new owner reports completion without repairing from any old owner (rule P14).
     pub fills_nothing: bool,
-    /// A new owner takes its evidence before enough old owners refuse the old phase, and replicas take requests of any phase
-    /// (rule P14).
+    /// A new owner starts its transfer before the fence is complete, and replicas accept requests of any
+    /// phase (rule P14).
     pub skips_fence: bool,
     /// When a partition's replication factor changes, owners that stay count as complete (rule P14).
     pub stayers_skip_filling: bool,
     /// A write needs the cluster's W of each list, whatever its length (rule P14).
     pub one_write_quorum: bool,
-    /// An old copy goes as soon as the partition is settled, without being compared (rule P14).
+    /// An old copy is dropped as soon as its partition settles, without verification (rule P14).
     pub drops_early: bool,
-    /// Hints for a node that is no owner any more are forgotten (rule P8).
+    /// Hints for a former owner are dropped (rule P8).
     pub forgets_hints_of_leavers: bool,
-    /// What was deleted is reaped though hints or old copies lay about (rule P9).
+    /// Tombstones are purged although hints or old copies exist (rule P9).
     pub reaps_over_leftovers: bool,
-    /// What was deleted is reaped by its first owner alone, after a while (rule P9): a timer.
+    /// The first owner purges tombstones on a timer, without coordination (rule P9).
     pub reaps_on_a_timer: bool,
-    /// What takes longer than the first wait is begun again, each time after the same wait.
+    /// Stalled transfers restart with a fixed timeout instead of backing off.
     pub never_waits_longer: bool,
     /// A node ignores the clocks of the other members (rule P5).
     pub trusts_own_clock: bool,
@@ -75,15 +75,15 @@ pub struct Flaws {
     pub drained_never_coordinates: bool,
     /// A listing with an R of 1 takes a corrupt row for a live key (rule P16).
     pub lists_corrupt_rows: bool,
-    /// A comparison counts although its records are about to be quarantined (rule P9).
+    /// An exchange counts although its records are about to be quarantined (rule P9).
     pub compares_before_quarantine: bool,
-    /// Only the first metadata version that an empty node hears can show that it was wiped (rule P7).
+    /// Only the first metadata version that an empty node receives can show that it was wiped (rule P7).
     pub trusts_first_version: bool,
     /// A joiner that abstains in one partition records that its store lacks data.
     pub abstention_is_data_loss: bool,
     /// Digests that answer digests are not rate limited.
     pub answers_every_digest: bool,
-    /// A progress report of an earlier admission names a joiner's store (rule P12).
+    /// A progress report of an earlier admission sets a joiner's storage id (rule P12).
     pub trusts_late_reports: bool,
     /// An owner verifies any number of a peer's old copies at once.
     pub verifies_all_at_once: bool,

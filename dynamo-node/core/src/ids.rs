@@ -10,22 +10,19 @@ use shared::token::Token;
 pub struct ShardCount(u8);
 
 impl ShardCount {
-    /// Everything runs in one.
     pub const ONE: Self = Self(1);
 
     const MAX: u8 = 8;
 
-    /// As many as are wanted, as far as there can be.
+    /// Clamps `wanted` to the valid range.
     pub fn up_to(wanted: usize) -> Self {
         Self(u8::try_from(wanted).unwrap_or(Self::MAX).clamp(1, Self::MAX))
     }
 
-    /// How many.
     pub fn get(self) -> usize {
         self.0.into()
     }
 
-    /// All of them.
     pub fn ids(self) -> impl Iterator<Item = ShardId> {
         (0..self.0).map(ShardId)
     }
@@ -35,7 +32,7 @@ impl ShardCount {
         ShardId(token.eighth() % self.0)
     }
 
-    /// The shard that gave out a name, if this node has it.
+    /// The shard that issued an id, if this node has that shard.
     fn giver_of(self, name: u64) -> Option<ShardId> {
         let giver = u8::try_from(name % GIVERS).ok()?.checked_sub(1)?;
         (giver < self.0).then_some(ShardId(giver))
@@ -53,21 +50,22 @@ impl Default for ShardCount {
 pub struct ShardId(u8);
 
 impl ShardId {
-    /// Its place among them, from zero.
+    /// The zero-based index.
     pub fn index(self) -> usize {
         self.0.into()
     }
 }
 
-/// A name is a count times this, plus who gave it out: 0 for the node, 1 to 8 for a shard, 9 to 16 for a shard on behalf of the node.
+/// An id is `count * GIVERS + giver`. The issuer is 0 for the node, 1 to 8 for a shard, and 9 to 16 for a
+/// shard on behalf of the node.
 const GIVERS: u64 = 32;
 
-/// Names one operation of the store until its completions have come. Never reused within a start.
+/// Identifies a store operation until it completes. Unique within an incarnation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Ticket(pub u64);
 
 impl Ticket {
-    /// The how-manieth of its giver it is.
+    /// The sequence number within its issuer.
     pub(crate) fn number(self) -> u64 {
         self.0 / GIVERS
     }
@@ -77,35 +75,35 @@ impl Ticket {
         self.shard(ShardCount(ShardCount::MAX)).is_some()
     }
 
-    /// The shard that waits for it; `None`: the node does.
+    /// The shard that waits for this ticket, or `None` if the node does.
     pub fn shard(self, shards: ShardCount) -> Option<ShardId> {
         shards.giver_of(self.0)
     }
 }
 
-/// One operation of one coordinator, named so that an answer to an earlier incarnation of that node is not counted (rule P2).
+/// Identifies a request between nodes. It includes the incarnation, so that a response to an earlier one
+/// never counts (rule P2).
 ///
-/// `life` is 64 random bits drawn at each start. The boot number would not do: a wiped disk starts counting again.
+/// The boot number would not be enough, because it restarts after a wipe.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct OpId {
-    /// Which start of which node.
+    /// A random id, drawn at each start of the node.
     pub life: u64,
-    /// Which of its operations.
     pub sequence: u64,
 }
 
 impl OpId {
-    /// The shard that runs it, if it is one of this node's; `None`: another module does.
+    /// For an id of this node, the shard that runs the operation. `None` if it runs outside the shards.
     pub fn shard(self, shards: ShardCount) -> Option<ShardId> {
         shards.giver_of(self.sequence)
     }
 
-    /// Which shard or module numbered it.
+    /// The shard or module that issued this id.
     pub(crate) fn giver(self) -> u64 {
         self.sequence % GIVERS
     }
 
-    /// The how-manieth of its giver it is.
+    /// The sequence number within its issuer.
     pub(crate) fn number(self) -> u64 {
         self.sequence / GIVERS
     }
@@ -117,11 +115,11 @@ impl fmt::Debug for OpId {
     }
 }
 
-/// A call of a client, an onlooker or an administrator that waits for its reply; the runtime's name for it.
+/// The runtime's id for a client, status or admin request that awaits its reply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CallId(pub u64);
 
-/// Hands out names.
+/// Generates operation ids and tickets.
 #[derive(Debug, Clone)]
 pub struct Ids {
     life: u64,
@@ -130,35 +128,32 @@ pub struct Ids {
 }
 
 impl Ids {
-    /// Names for a start with these 64 random bits.
+    /// The node's generator for an incarnation.
     pub fn new(life: u64) -> Self {
         Self { life, operations: 0, tickets: 0 }
     }
 
-    /// The same for a shard.
+    /// A shard's generator.
     pub(crate) fn of_shard(life: u64, shard: ShardId) -> Self {
         let giver = u64::from(shard.0) + 1;
         Self { life, operations: giver, tickets: giver }
     }
 
-    /// The bits of this start.
     pub fn life(&self) -> u64 {
         self.life
     }
 
-    /// A new operation.
     pub fn operation(&mut self) -> OpId {
         self.operations += GIVERS;
         OpId { life: self.life, sequence: self.operations }
     }
 
-    /// A new ticket.
     pub fn ticket(&mut self) -> Ticket {
         self.tickets += GIVERS;
         Ticket(self.tickets)
     }
 
-    /// A shard's new ticket for work that the node waits for.
+    /// Issues a ticket in a shard whose completions go to the node.
     pub(crate) fn ticket_for_node(&mut self) -> Ticket {
         Ticket(self.ticket().0 + u64::from(ShardCount::MAX))
     }

@@ -5,13 +5,13 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-/// The longest that the queue gets, gaps included.
+/// The maximum length of the queue, including gaps.
 const QUEUE_MAX: usize = 4_096;
 
-/// A map for keys that count upwards. It works for any others, as a tree.
+/// A map optimised for increasing keys. Other keys fall back to a tree.
 #[derive(Debug)]
 pub(crate) struct InFlight<T> {
-    /// The number of the queue's first place. All in the tree are lower.
+    /// The key of the queue's first slot. All keys in the tree are lower.
     first: u64,
     queue: VecDeque<Option<T>>,
     queued: usize,
@@ -29,7 +29,7 @@ impl<T> InFlight<T> {
         self.queued + self.old.len()
     }
 
-    /// Adds one under a number that is not in use.
+    /// `number` must not be in use.
     pub(crate) fn insert(&mut self, number: u64, value: T) {
         if number < self.first {
             self.old.insert(number, value);
@@ -80,7 +80,7 @@ impl<T> InFlight<T> {
         Some(value)
     }
 
-    /// All of them with their numbers, in order.
+    /// Iterates in key order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (u64, &T)> {
         let queued =
             (self.first..).zip(&self.queue).filter_map(|(number, value)| Some((number, value.as_ref()?)));

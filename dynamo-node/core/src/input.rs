@@ -17,47 +17,49 @@ use crate::message::{Body, Envelope, Replicate, ReplicateEncoded};
 use crate::store::TokenRange;
 use crate::store::{Outcome, StoreFailure, Ticket};
 
-/// One thing that happened.
+/// An event for the node to handle.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Input {
-    /// A client asks.
+    /// A client request.
     Client(CallId, Request),
-    /// A client that can ask no other node repeats a put that the store here has refused: another owner is to coordinate it.
+    /// A retry of a request that the local store rejected, from a client that cannot try another node.
+    /// Another owner coordinates it.
     Relay(CallId, Request),
-    /// A client asks whom a standing queue does not keep out: one of the first release, which cannot be told to wait, or the gateway
-    /// for one who has waited there.
+    /// A request that is exempt from load shedding: from a protocol 1 client, which cannot be told to back
+    /// off, or from the gateway, where it has already queued.
     Unlimited(CallId, Request),
-    /// An onlooker asks.
+    /// A status request.
     Look(CallId, Look),
-    /// An administrator asks, who is known by the certificate.
+    /// An admin request, with the author from its certificate.
     Admin(CallId, Author, Admin),
-    /// The same for a request of protocol 3 or later.
+    /// An admin request of protocol 3 or later.
     Command(CallId, Author, Command),
-    /// Another node says something.
+    /// A message from a peer.
     Peer(Envelope),
-    /// The store has done it: reads see it, other replicas may be told.
+    /// A store operation was applied. It is visible to reads, and may be replicated.
     Applied(Ticket, Outcome),
-    /// It has reached this durability: it counts.
+    /// A store operation has reached this durability, and may be acknowledged.
     Synced(Ticket, Durability),
-    /// The store has not done it, and has changed nothing.
+    /// A store operation failed, and changed nothing.
     Failed(Ticket, StoreFailure),
-    /// The store could not read a part of a table, and has lost what lay there, somewhere in this arc: it does not know any more what
-    /// it held of it. Comes before anything that the store reads without it.
+    /// Table corruption has destroyed unknown records in this token range. Delivered before any read that
+    /// lacks them.
     Lost(TokenRange),
-    /// A link to another node stands.
+    /// A peer has connected.
     Linked(NodeId),
-    /// It is lost; what was sent may or may not have arrived.
+    /// A peer has disconnected. Messages in flight may have been lost.
     Unlinked(NodeId),
-    /// A link's base round-trip time in microseconds: the distance, without queueing. A link counts as near until this is told.
+    /// A link's base round-trip time in microseconds, without queueing. A link counts as near until this is
+    /// reported.
     RoundTrip(NodeId, u64),
-    /// What the store holds, and what room it has; told now and then.
+    /// A periodic report of local storage usage.
     Load(Load),
-    /// Time has passed.
+    /// A timer has fired.
     Tick,
 }
 
 impl Input {
-    /// The shard that handles it; `None`: the node does.
+    /// The shard that handles this input, or `None` if the node does.
     pub fn shard(&self, shards: ShardCount) -> Option<ShardId> {
         match self {
             Self::Client(_, request) | Self::Relay(_, request) | Self::Unlimited(_, request) => {
@@ -70,7 +72,7 @@ impl Input {
     }
 }
 
-/// The shard that coordinates a request: that of its key, and the first where it has none.
+/// The shard that coordinates a request. Requests without a key go to the first.
 pub fn shard_of_request(request: &Request, shards: ShardCount) -> ShardId {
     match &request.verb {
         _ if shards == ShardCount::ONE => ShardId::default(),
@@ -90,7 +92,7 @@ pub(crate) fn key_of(verb: &Verb) -> Option<(BucketId, &Key)> {
     }
 }
 
-/// The shard that a message is for; `None`: it is for another module.
+/// The shard that handles a message, or `None` if the node does.
 pub fn shard_of_body(body: &Body, shards: ShardCount) -> Option<ShardId> {
     match body {
         Body::Replicate(Replicate { row, .. })

@@ -22,8 +22,7 @@
 //! checks both.
 //!
 //! Comments cite the rules and invariants of `shared/docs/protocol.md` by number. An *owner* is a node on a
-//! partition's replica list. Serialized types and fields keep the names recorded in `tests/formats`:
-//! `Declared` is the cluster metadata, `Founding` a bootstrap message, and `life` an incarnation id.
+//! partition's replica list. An *incarnation* is one run of a node.
 
 mod admin;
 mod admission;

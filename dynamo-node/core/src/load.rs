@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-/// What a node holds, and what room it has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Load {
     /// Bytes of records held as an owner.

@@ -6,10 +6,9 @@ use shared::wire::slowlog::Timing;
 
 use crate::row::Row;
 
-/// What kind of operation.
+/// The kind of a measured operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Kind {
-    /// A get.
     Get,
     /// A put or a delete.
     Put,
@@ -18,11 +17,11 @@ pub enum Kind {
 /// How an operation ended for its client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Ending {
-    /// As it was asked for.
+    /// It succeeded.
     Done,
-    /// Nothing was changed.
+    /// It failed with nothing written.
     Failed,
-    /// It may have been done.
+    /// It may have been applied.
     Unknown,
 }
 
@@ -41,56 +40,51 @@ pub enum Decision {
     Unknown,
 }
 
-/// One thing that was measured by the coordinator of an operation.
+/// A metric event from the coordinator of an operation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Measure {
-    /// A replica's answer counted.
+    /// A replica's response counted towards the quorum.
     Counted {
-        /// Towards what.
         kind: Kind,
-        /// Whose, the coordinator's own included.
+        /// The replica, which may be the coordinator.
         node: NodeId,
-        /// The how-manieth that counted, from 1.
+        /// The position among the counted responses, from 1.
         rank: u8,
-        /// Whether it was the one that decided the quorum.
+        /// Whether this response completed the quorum.
         decided: bool,
-        /// Since the operation began, in microseconds.
+        /// The time since the operation began.
         after_us: u64,
     },
     /// A proposer answered a request.
     Conditional {
-        /// How it ended.
         decision: Decision,
         /// Whether it waited for an earlier round.
         was_queued: bool,
         /// How often its round was preempted.
         retries: u32,
-        /// Since it arrived, in microseconds.
+        /// The time since the request arrived.
         after_us: u64,
     },
-    /// A client was answered.
+    /// A response was sent to a client.
     Answered {
-        /// What it had asked for.
         kind: Kind,
-        /// How it ended.
         ending: Ending,
-        /// Where on the ring.
         token: Token,
-        /// Which row, for the hottest keys.
+        /// For tracking hot keys.
         row: Row,
         /// Bytes of values that were read or written.
         bytes: u64,
-        /// Since the operation began, in microseconds.
+        /// The time since the operation began.
         after_us: u64,
     },
 }
 
-/// What the handling of one input tells about time.
+/// The timing data collected while handling one input.
 #[derive(Debug, Default)]
 pub(crate) struct Observed {
-    /// What the message being handled reports.
+    /// The timing reported by the current message.
     pub(crate) reported: Option<Timing>,
-    /// For an answer that is given now.
+    /// The timing to attach to a response that is sent now.
     pub(crate) so_far: Option<Timing>,
     pub(crate) has_sent: bool,
     pub(crate) has_answered: bool,

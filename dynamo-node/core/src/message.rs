@@ -36,172 +36,155 @@ pub use stream::{StreamReply, StreamRequest};
 pub use turn::Turn;
 pub use vote::{KeyVote, Question, VoteReply, VoteRequest};
 
-/// A message with its ends. The link's certificate has to name `from`.
+/// A message with its header. `from` must match the connection's certificate.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Envelope {
-    /// Who says it.
     pub from: NodeId,
-    /// Which start of that node.
+    /// The sender's boot number.
     pub boot: Boot,
-    /// To whom.
     pub to: NodeId,
-    /// The version of the cluster metadata that it has stored.
+    /// The metadata version that the sender has stored.
     pub edition: Option<Edition>,
-    /// Whether it would rather have others asked: it is to be stopped.
+    /// Whether the sender is about to stop, so that other nodes should be preferred.
     pub is_draining: bool,
-    /// What.
     pub body: Body,
 }
 
-/// What nodes say.
+/// A peer message. The sender of a request chooses its `op`, and the response echoes it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Body {
-    /// Take this record: as an owner, or as a hint. Wants [`Body::Stored`] or [`Body::NotStored`].
+    /// Stores a record on an owner, or as a hint. Answered by [`Body::Stored`] or [`Body::NotStored`].
     Replicate(Replicate),
-    /// The record of that operation is stored, at this durability (rule P11).
+    /// Acknowledges a write (rule P11).
     Stored {
-        /// Of the one who asked.
         op: OpId,
-        /// The absent owner for whom it was kept, if it was.
+        /// The intended owner, if the record was stored as a hint.
         stands_in_for: Option<NodeId>,
-        /// What was reached.
+        /// The durability reached.
         durability: Durability,
-        /// A higher last-writer-wins stamp that is stored here (rule P5).
+        /// The replica's last-writer-wins stamp, if it is higher than the write's (rule P5).
         #[serde(with = "InfoSince::<3>")]
         outranked_by: Option<Stamp>,
-        /// How long the store took, in microseconds.
+        /// The time spent in the store.
         #[serde(with = "InfoSince::<3>")]
         disk_us: u32,
     },
-    /// The record of that operation was refused; nothing was stored.
+    /// Rejects a write. Nothing was stored.
     NotStored {
-        /// Of the one who asked.
         op: OpId,
-        /// Why, in words.
         reason: String,
     },
-    /// That operation was asked under another placement of the partition than is known here (rule P14): nothing was done.
-    /// Whichever of the two is behind learns the newer state by gossip, and the question is asked again.
+    /// Rejects a request whose placement version differs from the replica's (rule P14). The stale node
+    /// catches up by gossip, and the request is retried.
     Misplaced {
-        /// Of the one who asked.
         op: OpId,
     },
-    /// The record of that operation was read before this reap epoch, at which the partition stands here (rule P9): nothing was
-    /// stored. It is read and sent again.
+    /// Rejects a record that was read before the replica's purge epoch (rule P9). The sender rereads and
+    /// resends it.
     Outdated {
-        /// Of the one who asked.
         op: OpId,
-        /// Where it stands here.
+        /// The replica's purge epoch.
         raised: u64,
     },
-    /// What do you hold of this row? Wants [`Body::Holding`].
+    /// Reads a row. Answered by [`Body::Holding`].
     Read {
-        /// Of the one who asks.
         op: OpId,
-        /// Which.
         row: Row,
-        /// The epoch of the row's partition, as the asker knows it.
+        /// The partition's placement version at the sender.
         epoch: u64,
-        /// The hash of what the asker holds: a replica that holds the same says so without the value (rule P10).
+        /// The hash of the sender's record. A replica with the same record omits the value (rule P10).
         known: Option<RecordHash>,
-        /// The read only watches for a change, and is no foreground load.
+        /// The read only polls for a change, and does not count as foreground load.
         #[serde(with = "InfoSince::<3>")]
         is_poll: bool,
-        /// The asker expects the value from a nearer replica, so [`Held::Digest`] will do.
+        /// The sender expects the value from a nearer replica, so [`Held::Digest`] is enough.
         #[serde(with = "InfoSince::<3>")]
         wants_digest: bool,
     },
-    /// The answer to [`Body::Read`].
+    /// The response to [`Body::Read`].
     Holding {
-        /// Of the one who asked.
         op: OpId,
-        /// What is held.
         held: Held,
-        /// What that answer is worth.
+        /// Whether this response counts towards the quorum.
         standing: Standing,
-        /// The reap epoch before it was read.
+        /// The replica's purge epoch before the read.
         stamped: u64,
-        /// How long the store took, in microseconds.
+        /// The time spent in the store.
         #[serde(with = "InfoSince::<3>")]
         disk_us: u32,
     },
-    /// Coordinate this request for a client of mine; you are an owner, or no owner can be reached.
+    /// Forwards a client request to its coordinator: an owner, or a fallback if no owner is reachable.
     Forward {
-        /// Of the one who forwards.
         op: OpId,
-        /// The client's request, under its own id.
+        /// Keeps the client's request id.
         request: Box<Request>,
     },
-    /// What came of a forwarded request.
+    /// The response to [`Body::Forward`].
     Forwarded {
-        /// Of the one who forwarded.
         op: OpId,
-        /// For the client.
         response: Box<Response>,
     },
-    /// Are you there? Wants [`Body::Pong`].
+    /// A failure detector probe. Answered by [`Body::Pong`].
     Ping,
-    /// I am.
     Pong,
-    /// What I know; you may lack it. One round of gossip.
+    /// Starts a gossip round with a summary of the sender's knowledge.
     Digest(Box<Digest>),
-    /// What your digest lacked.
+    /// The updates that the receiver's digest lacked.
     Delta(Delta),
-    /// Do you keep hints for me? Wants [`Body::HintsHeld`], and again when the last is delivered.
+    /// Asks how many hints the receiver holds for the sender. Answered by [`Body::HintsHeld`], and again
+    /// after the last hint is delivered.
     AskHints {
-        /// 64 random bits of this start.
+        /// The sender's incarnation id.
         life: u64,
     },
-    /// So many are kept for you here.
+    /// The number of hints that the sender holds for the receiver.
     HintsHeld {
-        /// Zero: none, or none any more.
         count: u64,
-        /// The highest start of the addressee that the sender has heard of, and the random bits of the first incarnation that it heard
-        /// under it.
+        /// The receiver's highest boot number known to the sender, and the first incarnation id seen with it.
         your_start: Option<(Boot, u64)>,
     },
-    /// You are no member any more, by this version of the cluster metadata.
+    /// Tells the receiver that it is not a member as of this metadata version.
     Farewell {
-        /// Which.
         version: u64,
-        /// Whether it is for good: the node is a former member. If not, it may wait to be admitted again.
+        /// True for a former member. Otherwise the node may wait to join again.
         for_good: bool,
     },
-    /// Part of a comparison of replicas.
+    /// Anti-entropy.
     Compare(Compare),
-    /// Part of the making of a cluster.
+    /// Cluster bootstrap.
     Founding(Founding),
-    /// Part of the agreement on a version.
+    /// Consensus on the cluster metadata.
     Consensus(Consensus),
-    /// Part of the moving of partitions.
+    /// Partition transfers during a ring change.
     Transfer(Transfer),
-    /// Part of the reaping of what was deleted.
+    /// Tombstone collection.
     Reap(Reap),
-    /// The sender's machine, for the day when it cannot answer. Daemons send and keep it; the core passes over it.
+    /// Describes the sender's machine, for diagnosing it when it is down. The daemon handles this, and the
+    /// core ignores it.
     Machine(#[serde(with = "MessageSince::<2>")] Box<Machine>),
-    /// As [`Body::Replicate`], to an owner: from the coordinator of a put, or as a hint.
+    /// Like [`Body::Replicate`] with an encoded record. Sent to owners by puts and hinted handoff.
     ReplicateEncoded(#[serde(with = "MessageSince::<2>")] ReplicateEncoded),
-    /// Read rows for a scan. Wants [`Body::Scanned`] or [`Body::Misplaced`].
+    /// Reads rows for a scan. Answered by [`Body::Scanned`] or [`Body::Misplaced`].
     Scan(#[serde(with = "MessageSince::<3>")] Box<ScanRead>),
-    /// The rows for that operation, or why the store could not read them.
+    /// The rows of a scan, or the store's error.
     Scanned(#[serde(with = "MessageSince::<3>")] (OpId, Result<Box<ScanBatch>, String>)),
-    /// Asks for the wall clock. Wants [`Body::Clock`].
+    /// Requests the wall clock. Answered by [`Body::Clock`].
     AskClock(#[serde(with = "MessageSince::<3>")] OpId),
     /// The sender's own wall clock, uncorrected.
     Clock(#[serde(with = "MessageSince::<3>")] (OpId, Timestamp)),
-    /// Asks which version of the cluster metadata is known. Wants [`Body::Version`].
+    /// Requests the newest known metadata version. Answered by [`Body::Version`].
     AskVersion(#[serde(with = "MessageSince::<3>")] OpId),
-    /// The answer to [`Body::AskVersion`].
+    /// The response to [`Body::AskVersion`].
     Version(#[serde(with = "MessageSince::<3>")] (OpId, KnownVersion)),
-    /// Part of the consensus on a key. Wants [`Body::Voted`].
+    /// A request of per-key consensus. Answered by [`Body::Voted`].
     AskVote(#[serde(with = "MessageSince::<3>")] Box<VoteRequest>),
-    /// The answer to [`Body::AskVote`].
+    /// The response to [`Body::AskVote`].
     Voted(#[serde(with = "MessageSince::<3>")] Box<VoteReply>),
-    /// Part of a change of coordinator.
+    /// Hands a partition's writes from one coordinator to another.
     Turn(#[serde(with = "MessageSince::<4>")] Turn),
 }
 
-/// How far a member's cluster metadata is.
+/// A member's newest metadata version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KnownVersion {
     /// The newest version that it knows to be decided.
@@ -210,371 +193,329 @@ pub struct KnownVersion {
     pub has_accepted_next: bool,
 }
 
-/// A record on its way to a replica.
+/// A request to merge a record into a replica.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Replicate {
-    /// Of the one who sends; comes back in the acknowledgement.
     pub op: OpId,
-    /// Which row.
     pub row: Row,
-    /// The epoch of the row's partition, as the sender knows it.
+    /// The partition's placement version at the sender.
     pub epoch: u64,
     /// The whole merged record, never the bare write (rule P1).
     pub record: Arc<Record>,
-    /// Keep it as a hint for this absent owner; `None`: you are an owner.
+    /// Store the record as a hint for this owner. `None` if the receiver is an owner.
     pub stands_in_for: Option<NodeId>,
-    /// What has to be reached before it is acknowledged.
+    /// The durability required before acknowledging.
     pub durability: Durability,
-    /// Whether the record lacks nothing acknowledged, so that a damaged one may be set aside for it.
+    /// Whether the record contains every acknowledged write, and so may replace a corrupt row.
     pub refills: bool,
-    /// The reap epoch before the record was read, wherever that was (rule P9).
+    /// The purge epoch of the record's source before it was read (rule P9).
     pub stamped: u64,
 }
 
-/// A record on its way to an owner, as its coordinator stored it.
+/// A request to merge a record into an owner, in the encoding that the sender stored.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ReplicateEncoded {
-    /// Of the one who sends; comes back in the acknowledgement.
     pub op: OpId,
-    /// Which row.
     pub row: Row,
-    /// The epoch of the row's partition, as the sender knows it.
+    /// The partition's placement version at the sender.
     pub epoch: u64,
     /// The whole merged record (rule P1).
     pub encoded: Encoded,
-    /// What has to be reached before it is acknowledged.
+    /// The durability required before acknowledging.
     pub durability: Durability,
-    /// The reap epoch before the record was read (rule P9).
+    /// The purge epoch before the record was read (rule P9).
     pub stamped: u64,
 }
 
-/// What a replica holds of a row.
+/// The result of reading a row on a replica.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Held {
-    /// The record whose hash was given.
+    /// The record matches the hash in the request.
     Same,
-    /// This one.
     Record(Arc<Record>),
-    /// Nothing.
+    /// The row does not exist.
     Nothing,
-    /// It cannot be read. Never counts.
+    /// The read failed. This never counts towards a quorum.
     Unreadable,
-    /// A record with this hash. It counts only once the asker has that record (rule P10).
+    /// Only the record's hash. It counts once the coordinator has that record (rule P10).
     Digest(#[serde(with = "MessageSince::<3>")] RecordHash),
 }
 
-/// What a replica's answer is worth (rule P7).
+/// Determines which of a replica's responses count towards a read quorum (rule P7).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Standing {
-    /// An owner that was compared since it started: every answer counts.
+    /// An owner that has caught up since it started. Every response counts.
     Compared,
-    /// An owner that was not compared yet: its "not found" does not count.
+    /// An owner that is still catching up. Its "not found" does not count.
     Uncompared,
-    /// An owner that lost data and was not refilled yet: none of its answers count.
+    /// An owner that lost data and is not yet rebuilt. No response counts.
     LostData,
     /// Not an owner: its "not found" does not count.
     Fallback,
 }
 
-/// What a node knows of what is gossiped.
+/// A summary of a node's gossiped state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Digest {
-    /// The cluster metadata: version and hash; `None`: it waits for one.
+    /// The version and hash of its metadata. `None` for a waiting node.
     pub state: Option<Base>,
-    /// The lines that its state branched off.
+    /// The lineages from which its metadata branched.
     pub ancestors: Vec<Edition>,
-    /// The actors that it knows.
     pub actors: ActorsKnown,
-    /// Who says it: a node without a state knows nobody, and nobody knows it.
+    /// Describes the sender, since a waiting node is not in any metadata.
     pub sender: Newcomer,
-    /// The highest start of the addressee that it has heard of: one that was wiped counts on from there (invariant M4).
+    /// The receiver's highest boot number known to the sender. A wiped node continues from it (invariant M4).
     pub your_boot: Boot,
-    /// Waiting nodes that it has heard of lately, and how long ago, in milliseconds.
+    /// Recently seen waiting nodes, each with the milliseconds since it was seen.
     pub waiting: Vec<(NodeId, Newcomer, u64)>,
-    /// Members that it has heard from another address than the declared one.
+    /// Members that advertise a different address than the metadata has.
     #[serde(with = "InfoSince::<2>")]
     pub moved: Vec<(NodeId, SocketAddr)>,
 }
 
-/// How a node that may be no member describes itself.
+/// A node's description of itself. It need not be a member.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Newcomer {
-    /// Its name.
     pub name: Name,
-    /// Where it can be reached.
     pub address: SocketAddr,
-    /// Its failure zone, by its configuration.
+    /// From its configuration.
     pub zone: Name,
-    /// What it holds, and what room it has; `None`: it does not know yet.
+    /// Its storage usage, once known.
     pub load: Option<Load>,
-    /// The release that it runs; `None`: one that does not say so, or that is what whoever passed this on runs.
+    /// Its release. `None` if this node, or one that relayed the description, is too old to report it.
     #[serde(with = "InfoSince::<2>")]
     pub program: Option<Program>,
 }
 
-/// The actors that a node knows, said briefly as long as that is enough.
+/// A summary of a node's actor directory.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ActorsKnown {
     /// A hash over all counts.
     Tag(u64),
-    /// How many of each node; said when tags differ.
+    /// The number of actors per node. Sent when the hashes differ.
     Counts(Vec<(NodeId, u32)>),
 }
 
-/// What another node's digest lacked.
+/// The updates that a peer's digest lacked.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Delta {
-    /// A newer cluster metadata.
+    /// Set if the sender's metadata is newer.
     pub declared: Option<Arc<Declared>>,
-    /// All known actors of the members of whom the digest had another number.
+    /// All known actors of each member whose count in the digest was lower.
     pub actors: Vec<(NodeId, Vec<Actor>)>,
 }
 
-/// How moving partitions are talked about.
+/// The messages of a ring change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Transfer {
-    /// How far are you? Wants [`Transfer::Progress`].
+    /// Polls a participant. Answered by [`Transfer::Progress`].
     Ask,
-    /// So far.
     Progress(Progress),
-    /// An old copy of this partition is here, and is to go: compare yourself with it once more. Wants [`Transfer::Verified`].
+    /// Asks an owner to repair from the sender's old copy before that is dropped. Answered by
+    /// [`Transfer::Verified`].
     Verify {
-        /// Of the one who has the copy.
         op: OpId,
-        /// Which.
         partition: PartitionId,
     },
-    /// Everything in it is here, synced.
+    /// The owner has synced every record of the old copy.
     Verified {
-        /// Of the one who asked.
         op: OpId,
     },
 }
 
-/// What a node has done of a transition.
+/// A node's progress in a ring change.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Progress {
-    /// Partitions of which everything is here, with the epoch in which that was found.
+    /// Fully received partitions, each with the placement version in which it completed.
     pub filled: Vec<(PartitionId, u64)>,
-    /// Old copies that are still here.
+    /// The number of old copies not yet dropped.
     pub copies: u32,
-    /// Of those: that wait for an owner that this node sees down.
+    /// How many of those are waiting for an owner that is down.
     pub copies_waiting: u32,
-    /// Hints for others that are still here.
+    /// The number of hints not yet delivered.
     pub hints: u64,
-    /// Why this node does not get on, where that is known.
+    /// Why the node is stalled, if known.
     pub stalled: Option<String>,
-    /// Which memory of its votes this node has, where that is not its first.
+    /// The node's storage id, if it has drawn one (rule P12).
     pub memory: Option<u64>,
 }
 
-/// How what was deleted is reaped (rule P9). The node that leads asks; it asks again what is not answered.
+/// The messages of tombstone collection (rule P9). The leader resends unanswered requests.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reap {
-    /// Do you stand at these epochs, or beyond? If not, go there. Wants [`Reap::Stand`].
+    /// Advances purge epochs to at least these values. Answered by [`Reap::Stand`].
     Raise {
-        /// Of the one who leads.
         op: OpId,
-        /// Partitions with the epoch that is wanted.
+        /// The target epoch of each partition.
         to: Vec<(PartitionId, u64)>,
     },
-    /// Here is where I stand, durably.
+    /// Reports a member's synced purge epochs.
     Stand {
-        /// Of the one who leads.
         op: OpId,
-        /// Those that were asked for and are safe here.
+        /// The requested partitions whose epochs are synced.
         epochs: Vec<(PartitionId, ReapEpoch)>,
-        /// Those that cannot follow: this store was brought back from a copy, and sets them aside first.
+        /// Partitions that cannot advance, because the store was restored from a copy and must quarantine
+        /// them first.
         behind: Vec<PartitionId>,
     },
-    /// Which of these do you hold as I do, as one of their owners, synced? Wants [`Reap::Agreed`].
+    /// Asks an owner which of these exact records it has synced. Answered by [`Reap::Agreed`].
     Agree {
-        /// Of the one who leads.
         op: OpId,
-        /// Which partition.
         partition: PartitionId,
-        /// The epoch of its placement: nothing is agreed on while it moves.
+        /// The placement version. Owners agree to nothing while the partition moves.
         placement: u64,
-        /// Rows and hashes.
         rows: Vec<(Row, RecordHash)>,
     },
-    /// These.
+    /// The response to [`Reap::Agree`].
     Agreed {
-        /// Of the one who leads.
         op: OpId,
-        /// Which partition.
         partition: PartitionId,
-        /// Those that are the same here, and what of each may go by the clock here.
+        /// The matching rows, and what may be purged from each by the owner's clock.
         rows: Vec<(Row, Reaped)>,
-        /// Where the partition stood after they were read.
+        /// The owner's purge epoch after the read.
         epoch: ReapEpoch,
     },
-    /// Every member stands at this epoch: these may go. Wants [`Reap::Gone`].
+    /// Tells an owner to purge rows. Answered by [`Reap::Gone`].
     Go {
-        /// Of the one who leads.
         op: OpId,
-        /// Which partition.
         partition: PartitionId,
-        /// Where all stand.
+        /// The purge epoch that every member has reached.
         epoch: u64,
-        /// Rows, with the hashes that were agreed on, and what of them goes.
+        /// Each row, its agreed hash, and what to purge from it.
         rows: Vec<(Row, RecordHash, Reaped)>,
     },
-    /// They are gone here, or something newer stays.
+    /// The rows were purged, except those that had changed.
     Gone {
-        /// Of the one who leads.
         op: OpId,
-        /// Which partition.
         partition: PartitionId,
     },
 }
 
-/// The conversation of one comparison: roots, then sums of ever smaller spans of leaves, then hashes, then records.
+/// The messages of an anti-entropy exchange: Merkle roots, then ever smaller spans of leaves, then row
+/// hashes, then records.
 ///
-/// The one who asks learns what it lacks; it tells the other nothing but sums. Each side asks for itself.
+/// Exchanges only pull: the requester sends no records. Each side runs its own.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Compare {
-    /// Whose roots differ from these? Wants [`Compare::Differ`].
+    /// Compares Merkle roots. Answered by [`Compare::Differ`].
     Roots {
-        /// Of the one who asks.
         op: OpId,
-        /// Partitions with the asker's roots and reap epochs.
+        /// Each partition with the requester's root and purge epoch.
         roots: Vec<(PartitionId, u128, u64)>,
-        /// Whether the asker fills these partitions for a ring change, which an owner that stays does in a resize.
+        /// Whether this is a transfer for a ring change. When N changes, owners that stay also run one.
         #[serde(with = "InfoSince::<3>")]
         is_fill: bool,
     },
-    /// These.
+    /// The response to [`Compare::Roots`].
     Differ {
-        /// Of the one who asked.
         op: OpId,
-        /// Out of those that were asked for.
+        /// The partitions whose roots differ.
         partitions: Vec<PartitionId>,
-        /// Whether the one who answers lost data and was not refilled yet: being its equal then proves nothing.
+        /// Whether the responder is rebuilding, in which case matching it proves nothing.
         lacks_data: bool,
-        /// Those of which it has no whole copy: they were not compared.
+        /// Partitions that were skipped because the responder has no complete copy.
         absent: Vec<PartitionId>,
-        /// Where the others stand, if that is another reap epoch than the asker's.
+        /// The responder's purge epochs for the other partitions, where they differ from the requester's.
         epochs: Vec<(PartitionId, u64)>,
-        /// Whether it answers [`Compare::Stream`].
+        /// Whether the responder supports [`Compare::Stream`].
         #[serde(with = "InfoSince::<3>")]
         streams: bool,
     },
-    /// Under which children of these spans does something lie that may differ from what I have? Wants [`Compare::Apart`].
+    /// Compares one level of the Merkle tree. Answered by [`Compare::Apart`].
     Sums {
-        /// Of the one who asks.
         op: OpId,
-        /// Of which partition.
         partition: PartitionId,
-        /// Spans of its leaves.
+        /// The parent spans.
         under: Vec<Span>,
-        /// The asker's sums of the children of each ([`Span::children`]), one after another.
+        /// The requester's sums for the [`Span::children`] of each parent, concatenated.
         sums: Vec<u128>,
     },
-    /// Under these.
+    /// The child spans in which the responder may have records that the requester lacks.
     Apart {
-        /// Of the one who asked.
         op: OpId,
-        /// Places in the list of sums.
+        /// Indices into the request's `sums`.
         places: Vec<u16>,
     },
-    /// Which rows lie in these spans? Wants [`Compare::Rows`].
+    /// Lists the rows in these spans. Answered by [`Compare::Rows`].
     List {
-        /// Of the one who asks.
         op: OpId,
-        /// Of which partition.
         partition: PartitionId,
-        /// Spans of its leaves, in the order of the ring.
+        /// In ring order.
         spans: Vec<Span>,
-        /// Only rows after this one.
+        /// Resume after this row.
         after: Option<Row>,
     },
-    /// These, and where to go on.
+    /// A page of rows with their record hashes.
     Rows {
-        /// Of the one who asked.
         op: OpId,
-        /// With the hashes of their records.
         rows: Vec<(Row, RecordHash)>,
-        /// More rows come after this one.
+        /// The row to resume after, if there are more.
         next: Option<Row>,
     },
-    /// Give me these. Wants [`Compare::Records`].
+    /// Requests records. Answered by [`Compare::Records`].
     Fetch {
-        /// Of the one who asks.
         op: OpId,
-        /// The partition that they lie in.
         partition: PartitionId,
-        /// Which.
         rows: Vec<Row>,
     },
-    /// Here they are.
+    /// The response to [`Compare::Fetch`].
     Records {
-        /// Of the one who asked.
         op: OpId,
-        /// Those that are held.
+        /// The requested records that the responder has.
         records: Vec<(Row, Arc<Record>)>,
-        /// The reap epoch before they were read.
+        /// The responder's purge epoch before the read.
         stamped: u64,
     },
-    /// It cannot be answered now.
+    /// The responder cannot serve the request now.
     Unable {
-        /// Of the one who asked.
         op: OpId,
-        /// Why.
         reason: String,
     },
-    /// These differed from yours, and I have taken in what I lacked: you may lack something too. No answer is wanted.
+    /// Invites the receiver to pull these partitions, which differed in the sender's exchange. There is no
+    /// response.
     Invite {
-        /// Which.
         partitions: Vec<PartitionId>,
     },
-    /// Send the records of these spans. Wants [`Compare::Page`].
+    /// Requests a page of streamed records. Answered by [`Compare::Page`].
     Stream(#[serde(with = "MessageSince::<3>")] Box<StreamRequest>),
-    /// The next of them.
     Page(#[serde(with = "MessageSince::<3>")] Box<StreamReply>),
 }
 
-/// How a first cluster metadata is agreed on by nodes that have none.
+/// The messages by which waiting nodes agree on the first metadata version. `op` is always the initiator's.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Founding {
-    /// Do you wait with an empty store? Wants [`Founding::Waiting`] or [`Founding::Refused`].
+    /// Asks a waiting node for its promise. Answered by [`Founding::Waiting`] or [`Founding::Refused`].
     Ask {
-        /// Of the initiator.
         op: OpId,
-        /// Where the initiator can be reached.
+        /// The initiator's address.
         address: SocketAddr,
     },
-    /// Yes, and no other initiator is promised.
+    /// The node has an empty store, and is now promised to this initiator alone.
     Waiting {
-        /// Of the initiator.
         op: OpId,
-        /// The newest protocol that it speaks.
+        /// The newest protocol that it supports.
         #[serde(with = "InfoSince::<2>")]
         speaks: Protocol,
     },
-    /// Adopt this; all have said that they wait. Wants [`Founding::Adopted`] or [`Founding::Refused`].
+    /// Delivers the first version once all nodes have promised. Answered by [`Founding::Adopted`] or
+    /// [`Founding::Refused`].
     Adopt {
-        /// Of the initiator.
         op: OpId,
-        /// The first version.
         declared: Box<Declared>,
     },
-    /// It is stored, synced.
+    /// The node has synced the metadata.
     Adopted {
-        /// Of the initiator.
         op: OpId,
     },
-    /// No.
+    /// Rejects the bootstrap. From the initiator, this releases the promise.
     Refused {
-        /// Of the initiator.
         op: OpId,
-        /// Why.
         failure: Failure,
     },
 }
 
 impl Compare {
-    /// The question that it asks or answers; `None`: it does neither.
+    /// The id of the request or response. An invitation has none.
     pub(crate) fn op(&self) -> Option<OpId> {
         match self {
             Self::Roots { op, .. }

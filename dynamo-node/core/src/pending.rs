@@ -17,43 +17,44 @@ pub(crate) use steps::{
     ScanStep, VoteKind, VoteStep,
 };
 
-/// How many bytes of values may wait for the store before new writes are refused.
+/// New writes are rejected once this many bytes of values are queued for the store.
 const BACKLOG_BYTES_MAX: usize = 256 << 20;
 
-/// Which module waits for a ticket's completions, and for what.
+/// The continuation of a store operation: the module that receives its completions, and the state to resume
+/// with.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Pending {
-    /// The coordinator, for one of its operations.
+    /// An operation that this node coordinates.
     Coordinator(OpId),
-    /// The replica, for something that another node asked of it.
+    /// A peer's read or write.
     Replica(ReplicaStep),
-    /// The replica, for a batch of a scan.
+    /// A batch of a scan.
     Scan(Box<ScanStep>),
-    /// The acceptor, for a vote on a key.
+    /// A vote on a key.
     Acceptor(Box<VoteStep>),
-    /// The hand-off of hints.
+    /// Hinted handoff.
     Handoff(HandoffStep),
-    /// The comparison of replicas.
+    /// Anti-entropy.
     Exchange(ExchangeStep),
-    /// The storing of what this node knows of itself.
+    /// A write of the node state.
     Keep(Box<AfterSync>),
-    /// The giving up of an old copy.
+    /// The deletion of an old copy.
     Sweep(PartitionId),
-    /// What lies here of partitions that are held by others.
+    /// A check for leftover rows in partitions that this node does not own.
     Leftovers(Vec<PartitionId>),
-    /// The reaping of what was deleted.
+    /// Tombstone collection.
     Reap(ReapStep),
-    /// The removal of what deleted buckets left.
+    /// The removal of deleted buckets' data.
     Retire(RetireStep),
-    /// The answer to an onlooker.
+    /// A status request.
     Look(CallId),
-    /// An onlooker's question for what is kept here for others.
+    /// A status request for this node's hints.
     LookAtHints(CallId),
-    /// A page for an onlooker.
+    /// A paginated status request.
     Page(Box<Page>),
-    /// What an administrator wants done here.
+    /// A repair task that an administrator requested.
     Repair(RepairStep),
-    /// Nobody: a repair, or a hint that no client waits for.
+    /// No continuation: a repair or hint that no client waits for.
     Nobody,
 }
 
@@ -83,17 +84,17 @@ struct Entry {
     value_bytes: usize,
 }
 
-/// Everything that the store has not finished.
+/// The store operations in flight.
 #[derive(Debug, Default)]
 pub(crate) struct PendingTable {
-    /// What requests wait for. One shard has given out all these tickets.
+    /// Operations that requests wait for. All these tickets come from one shard.
     of_requests: InFlight<Entry>,
     others: BTreeMap<Ticket, Entry>,
     value_bytes: usize,
 }
 
 impl PendingTable {
-    /// The store is given work that holds so many bytes of values in memory.
+    /// Registers an operation that holds `value_bytes` of values in memory.
     pub(crate) fn insert(&mut self, ticket: Ticket, pending: Pending, since: Instant, value_bytes: usize) {
         self.value_bytes += value_bytes;
         let entry = Entry { pending, since, value_bytes };
@@ -104,7 +105,6 @@ impl PendingTable {
         }
     }
 
-    /// Who waits for a ticket.
     pub(crate) fn get_mut(&mut self, ticket: Ticket) -> Option<&mut Pending> {
         let entry = if ticket.is_of_shard() {
             self.of_requests.get_mut(ticket.number())
@@ -114,7 +114,7 @@ impl PendingTable {
         entry.map(|entry| &mut entry.pending)
     }
 
-    /// The store has finished: who has waited, and since when.
+    /// Removes a finished operation. Returns its continuation and submission time.
     pub(crate) fn remove(&mut self, ticket: Ticket) -> Option<(Pending, Instant)> {
         let entry = if ticket.is_of_shard() {
             self.of_requests.remove(ticket.number())
@@ -125,13 +125,13 @@ impl PendingTable {
         Some((entry.pending, entry.since))
     }
 
-    /// Forgets work of the node whose completion nobody is to hear of.
+    /// Filters the node's operations. The completions of removed ones are ignored.
     pub(crate) fn retain(&mut self, is_awaited: impl Fn(&Pending) -> bool) {
         self.others.retain(|_, entry| is_awaited(&entry.pending));
         self.value_bytes = self.others.values().map(|entry| entry.value_bytes).sum();
     }
 
-    /// Since when the store has had the oldest work that a single-key request waits for.
+    /// The submission time of the oldest operation that a single-key request waits for.
     pub(crate) fn oldest_request(&self) -> Option<Instant> {
         self.of_requests
             .iter()
@@ -139,7 +139,7 @@ impl PendingTable {
             .map(|(_, entry)| entry.since)
     }
 
-    /// Whether the store is so far behind with this shard that one more write would only take memory.
+    /// Whether this shard's store backlog is full, so that further writes would only consume memory.
     pub(crate) fn is_backlogged(&self, config: &Config) -> bool {
         self.value_bytes >= BACKLOG_BYTES_MAX / config.shards.get()
             || (self.value_bytes > 0 && self.of_requests.len() >= config.shard_operations_max())

@@ -15,39 +15,39 @@ use crate::store::{Effected, Found, OpKind, Outcome, Query, StoreOp};
 use crate::time::Instant;
 use crate::view::View;
 
-/// How long the store is left alone between two pages, in milliseconds.
+/// The pause between two pages.
 const PAUSE_MS: u64 = 20;
 
-/// The shortest page beside requests: every row of the store has to be looked at.
+/// The minimum page size when throttled, since a pass must scan every row of the store.
 const PAGE_ROWS_MIN: usize = 64;
 
-/// One look through the partitions of this node, and where it is.
+/// The state of a pass over this node's partitions.
 #[derive(Debug, Default)]
 pub(crate) struct Retirement {
-    /// Counts looks.
+    /// The number of the current pass.
     look: u64,
-    /// How many deleted buckets the present or last look knows of: more of them want another one.
+    /// The number of deleted buckets that the current or last pass covers. A further deletion starts a new
+    /// pass.
     known: usize,
-    /// Partitions to look through, the next one last; the present one among them.
+    /// A stack of the remaining partitions, with the current one on top.
     ahead: Vec<PartitionId>,
     stage: RetireState,
 }
 
 #[derive(Debug, Default)]
 enum RetireState {
-    /// There is nothing to do.
     #[default]
     Idle,
-    /// The store has been asked.
+    /// Waiting for the store.
     Asked,
-    /// To go on after this row of the present partition; `None`: at its beginning.
+    /// Paused. Resumes after this row of the current partition, or at its start if `None`.
     Pause { until: Instant, after: Option<Row> },
-    /// So many records are on their way out; then it goes on after this row, or with the next partition.
+    /// `left` deletions are in flight. Continues after `next`, or with the next partition if `None`.
     Dropping { left: usize, next: Option<Row> },
 }
 
 impl Retirement {
-    /// A version is in force: a bucket may have been deleted.
+    /// Starts a pass if the new metadata version has deleted a bucket.
     pub(crate) fn moved(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let state = view.state();
         if state.retired.len() <= self.known {
@@ -59,7 +59,7 @@ impl Retirement {
         self.ask_roots(cx, view);
     }
 
-    /// Goes on when the pause is over.
+    /// Resumes after a pause.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let RetireState::Pause { until, after } = &mut self.stage else { return };
         if cx.now.monotonic < *until {
@@ -79,7 +79,7 @@ impl Retirement {
         }
     }
 
-    /// The store has read or applied.
+    /// Handles a completed read or an applied deletion.
     pub(crate) fn applied(
         &mut self,
         cx: &mut Context<'_>,
@@ -109,7 +109,7 @@ impl Retirement {
         }
     }
 
-    /// The store has synced.
+    /// Handles a synced barrier or deletion.
     pub(crate) fn synced(&mut self, cx: &mut Context<'_>, view: View<'_>, step: RetireStep) {
         match step {
             RetireStep::Barrier { look } if look == self.look => self.read(cx, view, None),
@@ -118,7 +118,7 @@ impl Retirement {
         }
     }
 
-    /// The store could not: the partition is begun again after a while, whatever has been done of it.
+    /// Restarts the current partition after a delay.
     pub(crate) fn failed(&mut self, cx: &Context<'_>, step: RetireStep) {
         let (RetireStep::Roots { look }
         | RetireStep::Barrier { look }
@@ -126,7 +126,7 @@ impl Retirement {
         | RetireStep::Drop { look }) = step;
         if look == self.look {
             let until = cx.now.monotonic.plus_ms(cx.config.retry_after_ms);
-            // What else is on its way for this attempt is not waited for.
+            // Ignore the remaining completions of this attempt.
             self.look += 1;
             self.stage = RetireState::Pause { until, after: None };
         }
@@ -157,7 +157,7 @@ impl Retirement {
         cx.query(query, Pending::Retire(RetireStep::Page { look: self.look }));
     }
 
-    /// Drops what a page has of deleted buckets.
+    /// Deletes a page's rows that belong to deleted buckets.
     fn page(
         &mut self,
         cx: &mut Context<'_>,
@@ -176,7 +176,7 @@ impl Retirement {
         }
     }
 
-    /// One of them is gone for good. After the last the store is left alone for a while.
+    /// Counts a synced deletion, and pauses after the last of the page.
     fn dropped(&mut self, cx: &Context<'_>) {
         let RetireState::Dropping { left, next } = &mut self.stage else { return };
         *left = left.saturating_sub(1);
@@ -186,7 +186,8 @@ impl Retirement {
         }
     }
 
-    /// A page without anything of a deleted bucket. A short one cost next to nothing.
+    /// Continues after a page with nothing to delete. A partition's last page is cheap, so no pause follows
+    /// it.
     fn page_done(&mut self, cx: &mut Context<'_>, view: View<'_>, next: Option<Row>) {
         if next.is_some() {
             return self.pause(cx, next);

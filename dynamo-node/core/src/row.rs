@@ -8,7 +8,7 @@ use shared::id::BucketId;
 use shared::key::Key;
 use shared::token::Token;
 
-/// A key of a bucket. Ordered by token first, so that rows lie in the order of the ring.
+/// A key in a bucket. Rows sort by token first, which gives ring order.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(from = "Named")]
 pub struct Row {
@@ -18,28 +18,25 @@ pub struct Row {
 }
 
 impl Row {
-    /// The row of a key; its token is computed, never taken from anybody's word.
+    /// The token is always computed locally, never trusted from a message.
     pub fn new(bucket: BucketId, key: Key) -> Self {
         Self { token: Token::of(bucket, &key), bucket, key }
     }
 
-    /// The first row that could lie at a token: none of another token comes between.
+    /// The smallest possible row with this token, for use as a range bound.
     pub fn first_at(token: Token) -> Self {
         let key = Key::new(&[0_u8][..]).expect("a key has one byte or more");
         Self { token, bucket: BucketId(0), key }
     }
 
-    /// Where it lies on the ring.
     pub fn token(&self) -> Token {
         self.token
     }
 
-    /// Its bucket.
     pub fn bucket(&self) -> BucketId {
         self.bucket
     }
 
-    /// Its key.
     pub fn key(&self) -> &Key {
         &self.key
     }
@@ -51,7 +48,7 @@ impl fmt::Debug for Row {
     }
 }
 
-/// A row as it travels.
+/// The wire encoding of a row, without its token.
 #[derive(Serialize, Deserialize)]
 struct Named<K = Key>(BucketId, K);
 

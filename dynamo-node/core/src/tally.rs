@@ -7,20 +7,19 @@ use smallvec::SmallVec;
 
 use crate::ring::Nodes;
 
-/// Whether enough have answered.
+/// The state of a quorum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Verdict {
-    /// Not yet, and it may still come.
+    /// Not reached yet, but still possible.
     Pending,
-    /// Yes.
     Reached,
-    /// No, and nobody is left who could change that.
+    /// Too few responses are outstanding to reach it.
     Lost,
 }
 
-/// Counts distinct nodes towards a number.
+/// Counts distinct nodes towards a quorum.
 ///
-/// Invariant: nobody is in both sets.
+/// Invariant: `awaited` and `counted` are disjoint.
 #[derive(Debug, Clone)]
 pub(crate) struct Tally {
     needed: u8,
@@ -29,50 +28,47 @@ pub(crate) struct Tally {
 }
 
 impl Tally {
-    /// Nobody has answered yet, and nobody is awaited.
     pub(crate) fn new(needed: u8) -> Self {
         Self { needed, awaited: BTreeSet::default(), counted: BTreeSet::default() }
     }
 
-    /// Awaits a node's answer; whoever has answered is not awaited again.
+    /// Expects a response from a node, unless it has already counted.
     pub(crate) fn await_node(&mut self, node: NodeId) {
         if !self.counted.contains(&node) {
             self.awaited.insert(node);
         }
     }
 
-    /// A node's answer counts.
+    /// Counts a node's response.
     pub(crate) fn count(&mut self, node: NodeId) {
         self.awaited.remove(&node);
         self.counted.insert(node);
     }
 
-    /// A node answered and does not count, or will not answer.
+    /// Stops waiting for a node whose response does not count or will not arrive.
     pub(crate) fn discount(&mut self, node: NodeId) {
         self.awaited.remove(&node);
     }
 
-    /// Whether a node's answer is still awaited.
+    /// Whether a node's response is outstanding.
     pub(crate) fn awaits(&self, node: NodeId) -> bool {
         self.awaited.contains(&node)
     }
 
-    /// Whether nobody's answer is awaited.
+    /// Whether no response is outstanding.
     pub(crate) fn is_complete(&self) -> bool {
         self.awaited.is_empty()
     }
 
-    /// How many were wanted.
     pub(crate) fn needed(&self) -> u8 {
         self.needed
     }
 
-    /// How many have counted.
+    /// The number of responses counted.
     pub(crate) fn reached(&self) -> u8 {
         u8::try_from(self.counted.len()).unwrap_or(u8::MAX)
     }
 
-    /// Where it stands.
     pub(crate) fn verdict(&self) -> Verdict {
         let needed = usize::from(self.needed);
         if self.counted.len() >= needed {
@@ -85,16 +81,16 @@ impl Tally {
     }
 }
 
-/// Counts the owners that have something towards a number.
+/// Counts owners towards a write quorum.
 ///
-/// Whoever stands in for an owner counts as that owner, and both together once: what is kept for it goes home, and then there is one
-/// copy of the two (rule P8).
+/// An owner and its fallback count only once, because the hint is deleted after delivery and one copy remains
+/// (rule P8).
 #[derive(Debug, Clone)]
 struct OwnerTally {
     needed: u8,
-    /// Whose answer is awaited, and for which owner.
+    /// Maps each awaited node to the owner that it represents.
     awaited: BTreeMap<NodeId, NodeId>,
-    /// Owners for whom somebody has answered.
+    /// Owners that have responded, directly or through a fallback.
     counted: BTreeSet<NodeId>,
 }
 
@@ -110,7 +106,7 @@ impl OwnerTally {
     }
 
     fn count(&mut self, node: NodeId, owner: NodeId) {
-        // It may be asked for another one by now.
+        // The fallback may have been reassigned to another owner.
         if self.awaited.get(&node) == Some(&owner) {
             self.awaited.remove(&node);
         }
@@ -135,56 +131,56 @@ impl OwnerTally {
     }
 }
 
-/// A tally for each list of which a quorum is needed: one, or two while the partition moves (rule P14).
+/// One tally per replica list that needs a quorum: two while the partition moves (rule P14).
 #[derive(Debug, Clone)]
 pub(crate) struct Tallies {
     lists: SmallVec<[(Nodes, OwnerTally); 1]>,
-    /// A flaw: everybody counts everywhere.
+    /// A deliberate bug for the simulator: every node counts towards every list.
     counts_joiners: bool,
 }
 
 impl Tallies {
-    /// Nobody has answered yet, and nobody is awaited. `needed` gives each list's quorum.
+    /// `needed` returns each list's quorum.
     pub(crate) fn new(lists: &[Nodes], needed: impl Fn(&[NodeId]) -> u8, counts_joiners: bool) -> Self {
         let tally = |list: &Nodes| (list.clone(), OwnerTally::new(needed(list)));
         Self { lists: lists.iter().map(tally).collect(), counts_joiners }
     }
 
-    /// Awaits the answer of a node, for an owner: itself, or the one it stands in for.
+    /// Expects a response from `node`, which is `owner` or its fallback.
     pub(crate) fn await_node(&mut self, node: NodeId, owner: NodeId) {
         self.of(owner).for_each(|tally| tally.await_node(node, owner));
     }
 
-    /// A node's answer counts, for an owner. True if nobody's did before.
+    /// Counts a response for `owner`. Returns true if it is the first for that owner.
     pub(crate) fn count(&mut self, node: NodeId, owner: NodeId) -> bool {
         let before = self.counted();
         self.of(owner).for_each(|tally| tally.count(node, owner));
         self.counted() > before
     }
 
-    /// A node answered and does not count, or will not answer.
+    /// Stops waiting for a node whose response does not count or will not arrive.
     pub(crate) fn discount(&mut self, node: NodeId) {
         for (_, tally) in &mut self.lists {
             tally.awaited.remove(&node);
         }
     }
 
-    /// Whether a node's answer is still awaited.
+    /// Whether a node's response is outstanding.
     pub(crate) fn awaits(&self, node: NodeId) -> bool {
         self.lists.iter().any(|(_, tally)| tally.awaited.contains_key(&node))
     }
 
-    /// How many were wanted of the list that is furthest from its quorum.
+    /// The quorum of the list that is furthest from reaching it.
     pub(crate) fn needed(&self) -> u8 {
         self.furthest().map_or(0, |tally| tally.needed)
     }
 
-    /// How many have counted in that list.
+    /// The responses counted in the list that is furthest from its quorum.
     pub(crate) fn reached(&self) -> u8 {
         self.furthest().map_or(0, OwnerTally::reached)
     }
 
-    /// Where the list stands that stands worst.
+    /// The worst verdict of any list.
     pub(crate) fn verdict(&self) -> Verdict {
         self.lists.iter().fold(Verdict::Reached, |worst, (_, tally)| match (worst, tally.verdict()) {
             (Verdict::Lost, _) | (_, Verdict::Reached) => worst,

@@ -2,12 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-/// A point on a clock that only goes forwards, in microseconds since a start of no meaning.
+/// A monotonic time, in microseconds since an arbitrary origin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Instant(pub u64);
 
 impl Instant {
-    /// So many milliseconds later.
     #[must_use]
     pub fn plus_ms(self, ms: u64) -> Self {
         Self(self.0.saturating_add(ms.saturating_mul(1_000)))
@@ -19,17 +18,17 @@ impl Instant {
     }
 }
 
-/// A wall clock's reading, in milliseconds since 1970. It may jump either way.
+/// A wall clock time, in milliseconds since the Unix epoch. It may jump in either direction.
 ///
-/// Used for last-writer-wins stamps, for expiry, and for what people read; for nothing else.
+/// Used only for last-writer-wins stamps, expiry and display.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 pub struct Timestamp(pub u64);
 
 /// Both clocks, read once for each input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Now {
-    /// What timeouts and liveness are measured by.
+    /// For timeouts and failure detection.
     pub monotonic: Instant,
-    /// What stamps are made of.
+    /// For timestamps.
     pub wall: Timestamp,
 }

@@ -20,51 +20,49 @@ use crate::time::Timestamp;
 use crate::version::Dot;
 use crate::version::directory::ActorDirectory;
 
-/// What a module may see of the cluster: what is declared, and what this node observes.
+/// A module's read-only view of the cluster. It exists only while this node is a member.
 #[derive(Clone, Copy)]
 pub(crate) struct View<'a> {
     pub(crate) declared: &'a Arc<Declared>,
-    /// The same as consensus names it.
+    /// The version and hash of the metadata.
     pub(crate) base: Base,
     pub(crate) members: &'a Members,
     pub(crate) actors: &'a ActorDirectory,
 }
 
 impl<'a> View<'a> {
-    /// The cluster metadata.
     pub(crate) fn state(&self) -> &'a ClusterState {
         &self.declared.state
     }
 
-    /// The partition of a row.
     pub(crate) fn partition_of(&self, row: &Row) -> PartitionId {
         self.state().partitions.of(row.token())
     }
 
-    /// Where the partition of a row is, and where it is going.
+    /// The placement of a row's partition, including any move in progress.
     pub(crate) fn placed(&self, row: &Row) -> Placed<'a> {
         self.state().placed(self.partition_of(row))
     }
 
-    /// Whom to ask for a row, in order.
+    /// The nodes to contact for a row, in order.
     pub(crate) fn preference_list(&self, row: &Row) -> PreferenceList {
         let state = self.state();
         let partition = self.partition_of(row);
         PreferenceList::of(&state.placed(partition), partition, state.members.len())
     }
 
-    /// The arc of a partition.
+    /// A partition's token range.
     pub(crate) fn arc(&self, partition: PartitionId) -> TokenRange {
         let partitions = self.state().partitions;
         TokenRange { first: partitions.first_token(partition), last: partitions.last_token(partition) }
     }
 
-    /// Whether a node takes writes of a row.
+    /// Whether a node receives writes for a row.
     pub(crate) fn is_holder(&self, row: &Row, node: NodeId) -> bool {
         self.placed(row).is_holder(node)
     }
 
-    /// What this node's own answer for a row is worth.
+    /// Which of this node's responses for a row count towards a read quorum (rule P7).
     pub(crate) fn standing(&self, row: &Row) -> Standing {
         if self.placed(row).readers().contains(&self.members.me) {
             self.members.caught_up.standing(self.partition_of(row))
@@ -73,7 +71,7 @@ impl<'a> View<'a> {
         }
     }
 
-    /// Whether this node has all the votes that it ever gave on a row (rule P17).
+    /// Whether this node still has every vote that it has cast on a row (rule P17).
     pub(crate) fn may_vote(&self, row: &Row) -> bool {
         self.members
             .caught_up
@@ -88,12 +86,12 @@ impl<'a> View<'a> {
             && self.may_vote(row)
     }
 
-    /// Whether the bucket of a row was deleted: then nothing of it is taken in, coordinated, read or listed.
+    /// Whether a row's bucket was deleted. Such rows are never stored, coordinated, read or listed.
     pub(crate) fn is_retired(&self, row: &Row) -> bool {
         self.state().retired.contains_key(&row.bucket())
     }
 
-    /// The version of the cluster metadata that a node is known to have stored, in this line; zero: unknown.
+    /// The metadata version that a node is known to have stored in this lineage, or zero if unknown.
     pub(crate) fn version_of(&self, node: NodeId) -> u64 {
         let state = self.state();
         if node == self.members.me {
@@ -103,18 +101,18 @@ impl<'a> View<'a> {
         heard.filter(|edition| edition.lineage == state.lineage).map_or(0, |edition| edition.version)
     }
 
-    /// An operation on a row, always synced.
+    /// Builds a synced store operation on a row.
     pub(crate) fn synced(&self, row: Row, kind: OpKind) -> LaneOp {
         self.lane(row, Durability::Synced, kind)
     }
 
-    /// An operation on a row.
+    /// Builds a store operation on a row.
     pub(crate) fn lane(&self, row: Row, durability: Durability, kind: OpKind) -> LaneOp {
         let partition = self.partition_of(&row);
         LaneOp { partition, arc: self.arc(partition), row, durability, kind }
     }
 
-    /// A dot as people read it.
+    /// Resolves a dot's actor to its node, for display.
     pub(crate) fn entry(&self, dot: Dot, at: Timestamp) -> ClockEntry {
         ClockEntry {
             actor: dot.actor.0,
@@ -124,7 +122,7 @@ impl<'a> View<'a> {
         }
     }
 
-    /// The raising of a partition's reap epoch in this node's store.
+    /// Builds the store operation that advances a partition's purge epoch.
     pub(crate) fn raise(&self, partition: PartitionId, to: u64) -> Raise {
         let is_owner = self.state().placed(partition).is_holder(self.members.me);
         Raise { partition, arc: self.arc(partition), to, is_owner }

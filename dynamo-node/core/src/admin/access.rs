@@ -11,11 +11,11 @@ use shared::wire::plan::Author;
 use crate::state::ClusterState;
 use crate::time::Timestamp;
 
-/// The state travels whole, so both are bounded.
+/// Both are bounded because the metadata is always sent whole.
 const TOKENS_MAX: usize = 1_000;
 const BUCKETS_MAX: usize = 64;
 
-/// Adds a token to the version to come.
+/// Adds a token to the next version.
 pub(super) fn issue(
     next: &mut ClusterState,
     author: &Author,
@@ -42,7 +42,7 @@ pub(super) fn issue(
     Ok(Done::Set { version: next.version })
 }
 
-/// Takes a token out of the version to come.
+/// Removes a token from the next version.
 pub(super) fn revoke(next: &mut ClusterState, name: &Name) -> Result<Done, Failure> {
     let done = set_options(next, name, TokenOptions::default())?;
     next.access_tokens.retain(|_, token| token.grant.name != *name);
@@ -72,7 +72,6 @@ pub(super) fn changed_options(state: &ClusterState, name: &Name, mut options: To
     options
 }
 
-/// Whether a token has this name.
 pub(super) fn exists(state: &ClusterState, name: &Name) -> bool {
     state.access_tokens.values().any(|token| token.grant.name == *name)
 }

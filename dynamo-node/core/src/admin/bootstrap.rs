@@ -27,14 +27,15 @@ use crate::state::{Declared, First, Member, Status};
 use crate::time::Instant;
 use crate::version::context::Secret;
 
-/// How long all of it may take, and how long a promise to an initiator holds, in milliseconds.
+/// The timeout of a bootstrap, and the lifetime of a promise to its initiator.
 const BOOTSTRAP_MS: u64 = 20_000;
 
-/// How long all may take to promise themselves, in milliseconds: less than an administrator waits, who is to be told who is missing.
+/// The timeout for collecting promises. It is shorter than the administrator's, so that the error can name
+/// the missing nodes.
 const PROMISES_MS: u64 = 7_000;
 
-/// After how long what was not answered is said again, in milliseconds. The state of a large ring takes its time to be stored, and is said
-/// again after twice as long each time: those who have it would else get copies faster than they can look at them.
+/// The initial resend interval. It doubles once the metadata is being sent: a large ring is slow to store,
+/// and copies must not arrive faster than nodes can process them.
 const AGAIN_MS: u64 = 300;
 
 /// The bootstrap that this node coordinates, and the promise that it has given.
@@ -51,7 +52,7 @@ struct Own {
     others: Vec<NodeId>,
     declared: Box<Declared>,
     waiting: BTreeSet<NodeId>,
-    /// The newest protocol that all speak who have answered.
+    /// The newest protocol that all responding nodes support.
     speaks: Protocol,
     adopted: BTreeSet<NodeId>,
     is_stored: bool,
@@ -62,7 +63,7 @@ struct Own {
 }
 
 impl Bootstrap {
-    /// An administrator asks this node to found a cluster.
+    /// Starts a bootstrap with this node as the initiator.
     pub(crate) fn init(
         &mut self,
         cx: &mut Context<'_>,
@@ -79,7 +80,7 @@ impl Bootstrap {
         self.proceed(cx, durable_state);
     }
 
-    /// Another node founds, or answers.
+    /// Handles a bootstrap request or response from a peer.
     pub(crate) fn hear(
         &mut self,
         cx: &mut Context<'_>,
@@ -105,7 +106,7 @@ impl Bootstrap {
         }
     }
 
-    /// The initiator's own store has the state.
+    /// Called when the initiator has synced the metadata.
     pub(crate) fn stored(&mut self, cx: &mut Context<'_>, durable_state: &mut DurableState) {
         if let Some(own) = &mut self.own {
             own.is_stored = true;
@@ -114,7 +115,7 @@ impl Bootstrap {
         self.proceed(cx, durable_state);
     }
 
-    /// Says again what was not answered; gives up when it has taken too long.
+    /// Resends unanswered messages, and fails the bootstrap on timeout.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>) {
         let now = cx.now.monotonic;
         if let Some(own) = self.own.as_ref().filter(|own| !own.is_storing() && now >= own.promised_until) {
@@ -125,7 +126,7 @@ impl Bootstrap {
                 own.silent(cx)
             );
             let failure = Failure::Refused { reason };
-            // Whoever has promised itself is free for the next attempt.
+            // Release the promises, so that another attempt can start immediately.
             for &node in &own.waiting {
                 cx.send(node, Body::Founding(Said::Refused { op: own.op, failure: failure.clone() }));
             }
@@ -195,7 +196,7 @@ impl Bootstrap {
         })
     }
 
-    /// Promises this node to an initiator, if it waits and is promised to no other.
+    /// Promises this node to an initiator, unless it belongs to a cluster or is promised to another.
     fn promise(&mut self, cx: &Context<'_>, op: OpId, current: Option<&Declared>) -> Said {
         let now = cx.now.monotonic;
         let refuse = |reason| Said::Refused { op, failure: Failure::Conflict { reason } };
@@ -250,7 +251,7 @@ impl Bootstrap {
         }
     }
 
-    /// Whether this is the bootstrap of another node that this one is promised to.
+    /// Whether `op` is another node's bootstrap that holds this node's promise.
     fn is_promised_to(&self, op: OpId) -> bool {
         self.own.is_none() && self.promised.is_some_and(|(promised, _)| promised == op)
     }
@@ -261,7 +262,7 @@ impl Bootstrap {
         }
     }
 
-    /// When all wait, the state is stored here first; when it is, it goes to the others; when all have it, it is done.
+    /// Stores the metadata locally once all nodes have promised, and succeeds once all have stored it.
     fn proceed(&mut self, cx: &mut Context<'_>, durable_state: &mut DurableState) {
         let Some(own) = &mut self.own else { return };
         let all = own.others.len();
@@ -303,7 +304,7 @@ impl Bootstrap {
 }
 
 impl Own {
-    /// The initiator counts itself among the waiting once its own store has been asked.
+    /// The initiator adds itself to the promised nodes when it submits the metadata to its store.
     fn is_storing(&self) -> bool {
         self.waiting.len() > self.others.len()
     }
@@ -320,7 +321,7 @@ impl Own {
     }
 }
 
-/// The first version, out of what the administrator wants.
+/// Builds the first metadata version from the administrator's request.
 fn declare(cx: &mut Context<'_>, init: &Init) -> Result<Declared, Failure> {
     check(cx, init)?;
     let candidates: Vec<Candidate> = init
@@ -378,7 +379,7 @@ fn check(cx: &Context<'_>, init: &Init) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Every bucket gets random bits for an id; `default` is always there.
+/// Assigns each bucket a random id. The `default` bucket is always included.
 fn buckets(cx: &mut Context<'_>, init: &Init) -> BTreeMap<BucketId, Bucket> {
     let default: Name = "default".parse().expect("a plain word is a name");
     let names: BTreeSet<Name> = init.buckets.iter().cloned().chain([default]).collect();

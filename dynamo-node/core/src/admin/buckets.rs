@@ -15,16 +15,16 @@ use shared::wire::options::{BucketOptions, BucketOptionsPatch};
 use crate::entropy::Entropy;
 use crate::state::ClusterState;
 
-/// Most buckets. The document travels whole, and every node goes through all of them with each.
+/// Bounded because the metadata is sent whole, and every node iterates over all buckets for each version.
 const BUCKETS_MAX: usize = 1_024;
 
-/// Most buckets that may ever be: the ids of deleted ones stay in the document for good.
+/// The limit including deleted buckets, whose ids stay in the metadata forever.
 const BUCKETS_EVER_MAX: usize = 16_384;
 
 /// The bucket that every cluster has.
 const DEFAULT: &str = "default";
 
-/// Creates a bucket in the version to come, or changes its settings.
+/// Creates or updates a bucket in the next version.
 pub(super) fn set(
     entropy: &mut Entropy,
     next: &mut ClusterState,
@@ -91,7 +91,7 @@ pub(super) fn check_conversion(state: &ClusterState, id: BucketId) -> Result<(),
     Err(Failure::Refused { reason: format!("{what}; nothing was changed: {remedy}") })
 }
 
-/// Deletes a bucket in the version to come: its id is retired.
+/// Deletes a bucket in the next version, and retires its id.
 pub(super) fn delete(next: &mut ClusterState, bucket: BucketId) -> Result<Done, Failure> {
     if let Some(name) = next.retired.get(&bucket) {
         let reason = format!("bucket {name} has been deleted since it was looked up; nothing was changed");
@@ -112,10 +112,10 @@ pub(super) fn delete(next: &mut ClusterState, bucket: BucketId) -> Result<Done, 
     Ok(Done::BucketDeleted { version: next.version })
 }
 
-/// Whether a state shows that a bucket which was wanted so, under this id, has been made so: by whoever finished the vote.
+/// Whether `state` reflects this creation or update, which another proposer may have completed.
 pub(super) fn is_set(state: &ClusterState, id: BucketId, is_new: bool, patch: &BucketPatch) -> bool {
     if is_new {
-        // Nobody else draws the same id. It may have been changed since, or deleted.
+        // The random id identifies the creation, even if the bucket has since been changed or deleted.
         return state.buckets.contains_key(&id) || state.retired.contains_key(&id);
     }
     state.buckets.get(&id).is_some_and(|bucket| patched(bucket.clone(), patch) == *bucket)
@@ -125,7 +125,7 @@ fn named<'a>(state: &'a ClusterState, name: &Name) -> Option<(BucketId, &'a Buck
     state.buckets.iter().find(|(_, bucket)| bucket.name == *name).map(|(&id, bucket)| (id, bucket))
 }
 
-/// Random bits that no bucket has or ever had.
+/// Draws a bucket id that has never been used.
 fn fresh(entropy: &mut Entropy, state: &ClusterState) -> Result<BucketId, Failure> {
     let (now, ever) = (state.buckets.len(), state.buckets.len() + state.retired.len());
     if now >= BUCKETS_MAX || ever >= BUCKETS_EVER_MAX {
@@ -197,7 +197,7 @@ mod tests {
         text.parse().unwrap()
     }
 
-    /// A cluster with the bucket that each has.
+    /// A cluster with only the default bucket.
     fn state() -> ClusterState {
         First {
             cluster: ClusterId(1),
@@ -249,7 +249,7 @@ mod tests {
         assert!(matches!(delete(&mut state, id), Err(Failure::Conflict { .. })), "it is gone already");
         let missing = set_in(&mut state, "carts", BucketExpects::Present, &plain);
         assert_eq!(missing, Err(Failure::NoSuchBucket { name: "carts".to_owned() }));
-        // The same entropy would give the same id once more.
+        // The generator has the same seed, so its first draw is the retired id.
         let (other, _) = set_in(&mut state, "carts", BucketExpects::Either, &plain).unwrap();
         assert_ne!(other, id);
     }

@@ -10,13 +10,13 @@ use shared::wire::plan::Author;
 use crate::state::ClusterState;
 use crate::time::Timestamp;
 
-/// Most certificates that may be revoked: the document travels whole. An authority of which more are lost is to be replaced.
+/// Bounded because the metadata is sent whole. A CA that needs more revocations should be replaced.
 const REVOKED_MAX: usize = 10_000;
 
-/// Longest serial number and holder, in bytes.
+/// The maximum length of a serial number or holder name.
 const TEXT_BYTES_MAX: usize = 256;
 
-/// Revokes them in the version to come.
+/// Revokes certificates in the next version.
 pub(super) fn revoke(
     next: &mut ClusterState,
     author: &Author,
@@ -49,7 +49,6 @@ pub(super) fn revoke(
     Ok(Done::Set { version: next.version })
 }
 
-/// Whether a state shows that all of them are revoked.
 pub(super) fn are_revoked(state: &ClusterState, certificates: &[RevokedCertificate]) -> bool {
     certificates.iter().all(|certificate| state.revoked.contains_key(&certificate.serial))
 }

@@ -11,7 +11,6 @@ use shared::wire::control::Tuning;
 
 use crate::state::ClusterState;
 
-/// What holds in a state.
 pub(super) fn settings(state: &ClusterState) -> ClusterSettings {
     ClusterSettings {
         r: state.quorum.r(),
@@ -23,7 +22,7 @@ pub(super) fn settings(state: &ClusterState) -> ClusterSettings {
     }
 }
 
-/// Changes them in the version to come, if they are still what was read.
+/// Changes the settings in the next version by compare-and-set.
 pub(super) fn set(
     next: &mut ClusterState,
     before: ClusterSettings,
@@ -51,7 +50,7 @@ pub(super) fn set(
     Ok(Done::Set { version: next.version })
 }
 
-/// The same for the settings of protocol 3 and later.
+/// Like [`set`], for the settings of protocol 3 and later.
 pub(super) fn tune(next: &mut ClusterState, before: Tuning, after: Tuning) -> Result<(), Failure> {
     if next.tuning != before {
         return Err(changed_meanwhile());

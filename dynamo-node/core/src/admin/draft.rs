@@ -17,17 +17,17 @@ use crate::state::{ClusterState, Edition};
 use crate::time::Now;
 use crate::view::View;
 
-/// A version to come, and what its administrator is told when it is in force.
+/// A proposed metadata version, and the response to send once it is adopted.
 #[derive(Debug)]
 pub(crate) struct Drafted {
     pub(crate) next: ClusterState,
     pub(crate) done: Done,
 }
 
-/// Most changes that wait at once.
+/// The maximum number of staged changes.
 const STAGED_MAX: usize = 1_024;
 
-/// Drafts what is wanted.
+/// Builds the next metadata version, or rejects the request.
 pub(crate) fn draft(
     cx: &mut Context<'_>,
     view: View<'_>,
@@ -223,14 +223,13 @@ fn refuse_blockers(blockers: &[Blocker], insists: bool) -> Result<(), Failure> {
     Err(Failure::Blocked { reasons: in_the_way })
 }
 
-/// What this node sees around it, as plans want it.
+/// A snapshot of this node's observations, in the form that the planner needs.
 pub(crate) struct Surroundings {
     waiting: BTreeMap<NodeId, Newcomer>,
     observed: BTreeMap<NodeId, Observed>,
 }
 
 impl Surroundings {
-    /// What is seen now.
     pub(crate) fn of(view: View<'_>, me: NodeId, now: Now) -> Self {
         let members = view.members;
         let load = |node| members.loads.get(&node).copied();
@@ -249,7 +248,6 @@ impl Surroundings {
         Self { waiting, observed }
     }
 
-    /// What plans start from.
     pub(crate) fn ground<'a>(&'a self, state: &'a ClusterState) -> Ground<'a> {
         let mut lists = BTreeMap::new();
         for list in state.ring.lists() {

@@ -28,16 +28,15 @@ use crate::state::{ClusterState, Declared, Edition};
 use crate::time::Instant;
 use crate::view::View;
 
-/// How often a proposal is drafted anew on a newer version before its administrator is told to try again.
+/// How many times a proposal is redrafted on a newer version before it fails with a conflict.
 const TRIES_MAX: usize = 20;
 
-/// Most proposals of administrators that wait.
+/// The maximum number of queued admin requests.
 const QUEUED_MAX: usize = 64;
 
-/// How long a proposal waits for the version that overtook it, in milliseconds.
+/// How long a losing proposal waits for the winning version to arrive.
 const CATCH_UP_MS: u64 = 50;
 
-/// What is wanted.
 #[derive(Debug)]
 enum Proposal {
     Admin {
@@ -46,29 +45,31 @@ enum Proposal {
         admin: AdminRequest,
         tried: Vec<Tried>,
     },
-    /// A step of the transition, or what this node wants itself; and what it means if too few agree.
+    /// An internal change, such as a step of a ring change. `without` is the warning to log if it gets no
+    /// majority.
     Step {
         without: &'static str,
     },
 }
 
-/// A version that was put to the vote for a proposal. Losing sight of it is not losing: another proposer may have finished it.
+/// A version that was proposed for a request. It may be decided even if the attempt failed, since another
+/// proposer can complete it.
 #[derive(Debug, Clone)]
 struct Tried {
     version: Base,
     done: Done,
 }
 
-/// A proposal that is being put to the vote.
+/// The proposal that is running through consensus.
 #[derive(Debug)]
 struct Motion {
     proposal: Proposal,
-    /// What is put to the vote, and what its administrator is told; `None`: nobody waits for it.
+    /// The proposed version and its response. `None` for an internal change.
     tried: Option<Tried>,
     proposer: Proposer,
 }
 
-/// An administrator who is answered when a version is in force here.
+/// A response that is held until this node adopts the decided version.
 #[derive(Debug)]
 struct Waiting {
     call: CallId,
@@ -76,25 +77,25 @@ struct Waiting {
     edition: Edition,
 }
 
-/// What waits, and what is under way.
+/// The proposal queue.
 #[derive(Debug, Default)]
 pub(crate) struct Proposals {
     queue: VecDeque<Proposal>,
     motion: Option<Motion>,
     waiting: Vec<Waiting>,
-    /// The last versions that were in force here.
+    /// The versions that this node adopted most recently.
     past: VecDeque<Base>,
     not_before: Instant,
 }
 
-/// How many versions are remembered: more than can come into force while a proposal is tried.
+/// Exceeds the number of versions that can be adopted during one proposal.
 const PAST_MAX: usize = 256;
 
-/// A version that was decided, and is to be kept and told.
+/// A decided version, which the caller must persist.
 pub(crate) type Decision = Arc<Declared>;
 
 impl Proposals {
-    /// An administrator wants a change.
+    /// Queues an administrator's request.
     pub(crate) fn ask(&mut self, cx: &mut Context<'_>, call: CallId, author: Author, admin: AdminRequest) {
         if self.queue.len() >= QUEUED_MAX {
             let node = cx.name();
@@ -103,7 +104,8 @@ impl Proposals {
         self.queue.push_back(Proposal::Admin { call, author, admin, tried: Vec::new() });
     }
 
-    /// A step of the transition is due, or something that this node wants itself. `without`: what it means if too few agree.
+    /// Proposes an internal change, unless the queue is busy. `without` is the warning to log if it gets no
+    /// majority.
     pub(crate) fn step(
         &mut self,
         cx: &mut Context<'_>,
@@ -118,12 +120,13 @@ impl Proposals {
         }
     }
 
-    /// Whether nothing is under way or waits.
+    /// Whether no proposal is running or queued.
     pub(crate) fn is_free(&self) -> bool {
         self.motion.is_none() && self.queue.is_empty()
     }
 
-    /// Puts the next proposal to the vote, and says again what was not answered. `above`: the highest ballot that is promised.
+    /// Resends unanswered messages, and starts the next proposal. `above` is the highest ballot that this
+    /// node has promised.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>, above: Option<Ballot>) {
         if let Some(motion) = &mut self.motion
             && let Some(verdict) = motion.proposer.tick(cx, view.base)
@@ -144,7 +147,7 @@ impl Proposals {
         motion.or_else(|| (!self.queue.is_empty()).then_some(self.not_before))
     }
 
-    /// An acceptor has answered. Returns a version that is decided.
+    /// Handles an acceptor's response. Returns the version if it is now decided.
     pub(crate) fn hear(
         &mut self,
         cx: &mut Context<'_>,
@@ -157,7 +160,7 @@ impl Proposals {
         self.end(cx, view, verdict)
     }
 
-    /// A version is in force here: whoever waited for it is answered.
+    /// Responds to the requests that were waiting for this node to adopt `base`.
     pub(crate) fn entered(&mut self, cx: &mut Context<'_>, base: Base) {
         let edition = base.edition;
         self.past.push_back(base);
@@ -194,7 +197,7 @@ impl Proposals {
         }
         let mut electorate = Electorate::of(view.state());
         if let Received::Base(Admin::Commit(Commit { without_majority: Some(_), .. })) = admin {
-            // Whoever can be reached has to agree, all of them: a majority of those left would be no majority of anything.
+            // An override needs every reachable voter. A majority of only those would guarantee nothing.
             let voters = &mut electorate.voters;
             voters.retain(|&voter| view.members.is_up(voter) && next.members.contains_key(&voter));
             electorate.needed = voters.len();
@@ -215,7 +218,8 @@ impl Proposals {
                 });
                 tell_members(cx, view, &declared);
                 if must_stay_to_tell(view.state(), &declared.state, cx.me.node) {
-                    // The step is proposed again, which finds and sends this version, until a member says that it has it.
+                    // Repeat the step, which finds and resends this version, until a member reports that it
+                    // has it.
                     self.not_before = cx.now.monotonic.plus_ms(cx.config.gossip_interval_ms);
                     self.again(cx, proposal, tried);
                     return None;
@@ -256,7 +260,8 @@ impl Proposals {
         }
     }
 
-    /// A proposal that lost is drafted anew on what won. Steps are found anew anyway.
+    /// Requeues a losing request, to be redrafted on the winning version. Internal changes are recomputed
+    /// anyway.
     fn again(&mut self, cx: &mut Context<'_>, proposal: Proposal, last: Option<Tried>) {
         let Proposal::Admin { call, author, admin, mut tried } = proposal else { return };
         self.not_before = cx.now.monotonic.plus_ms(CATCH_UP_MS);
@@ -270,8 +275,8 @@ impl Proposals {
         self.queue.push_front(Proposal::Admin { call, author, admin, tried });
     }
 
-    /// Whether a version that was put to the vote was decided after all, by somebody else: it was in force here, or what is in
-    /// force follows it, or shows what it did.
+    /// Whether another proposer completed this attempt: this node adopted its version, or the current version
+    /// is its child or shows its effect.
     fn has_come_true(
         &self,
         state: &ClusterState,
@@ -312,7 +317,8 @@ impl Proposals {
     }
 }
 
-/// Whoever is not reached now learns it by gossip. A joiner knows of its admission first by this.
+/// Sends a decided version to all members, which is how a joiner learns of its admission. Gossip covers lost
+/// messages.
 fn tell_members(cx: &mut Context<'_>, view: View<'_>, declared: &Arc<Declared>) {
     let (before, after) = (&view.state().members, &declared.state.members);
     let me = cx.me.node;
@@ -338,7 +344,7 @@ fn must_stay_to_tell(state: &ClusterState, next: &ClusterState, me: NodeId) -> b
     !next.members.contains_key(&me) && next.lineage == state.lineage && staying.count() < state.majority()
 }
 
-/// The version that is in force, as consensus names it.
+/// Identifies a metadata version for consensus.
 pub(crate) fn base_of(declared: &Declared) -> Base {
     Base { edition: declared.state.edition(), hash: declared.state.hash() }
 }

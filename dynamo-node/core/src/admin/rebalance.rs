@@ -20,29 +20,30 @@ use crate::view::View;
 const POLL_MS_MIN: u64 = 10;
 const POLL_MS_MAX: u64 = 250;
 
-/// What the others said.
+/// The participants' progress reports, and the polling schedule.
 #[derive(Debug, Default)]
 pub(crate) struct Rebalance {
-    /// With the version that they had stored when they said it.
+    /// Each node's last report, with the metadata version that it had stored at the time.
     reports: BTreeMap<NodeId, (u64, Progress)>,
     polled: Option<Instant>,
     /// Polls since the last step or new report.
     idle_polls: u32,
-    /// The least time between two steps, in milliseconds.
+    /// The minimum interval between two steps.
     step_ms: u64,
 }
 
 impl Rebalance {
-    /// Whether this node is the one to take the next step.
+    /// Whether this node is the rebalance coordinator.
     pub(crate) fn is_first(view: View<'_>, me: NodeId) -> bool {
         let mut voters = view.state().voters();
         voters.find(|&voter| view.members.is_up(voter)) == Some(me)
     }
 
-    /// A node has said how far it is.
+    /// Records a progress report.
     pub(crate) fn hear(&mut self, cx: &Context<'_>, view: View<'_>, from: NodeId, mut progress: Progress) {
         let version = view.version_of(from);
-        // A late report may be of an earlier admission. To name its memory would take the node's vote away.
+        // A late report may belong to an earlier admission. Recording its storage id would invalidate the
+        // node's votes.
         if version < view.state().version && view.state().memories.contains_key(&from) {
             let is_newest = self
                 .reports
@@ -57,7 +58,7 @@ impl Rebalance {
         self.reports.insert(from, report);
     }
 
-    /// What stands still and why, as far as this node was told.
+    /// Why the ring change is stalled, if this node knows.
     pub(crate) fn stalled(&self, view: View<'_>) -> Option<String> {
         let told = self.reports.iter().find_map(|(&node, (_, progress))| {
             progress.stalled.as_ref().map(|reason| format!("{}: {reason}", view.state().name_of(node)))
@@ -65,7 +66,7 @@ impl Rebalance {
         told.or_else(|| away(view))
     }
 
-    /// Asks, and drafts the step that is due, if one is. `own`: how far this node itself is.
+    /// Polls the participants, and drafts the next step if one is due. `own` returns this node's progress.
     pub(crate) fn tick(
         &mut self,
         cx: &mut Context<'_>,
@@ -151,7 +152,7 @@ impl Rebalance {
     }
 }
 
-/// Whoever has something to report: new owners that are filling, and nodes with copies to give up.
+/// The nodes to poll: new owners that are receiving data, and nodes with old copies to drop.
 fn taking_part(state: &ClusterState) -> BTreeSet<NodeId> {
     let Some(transition) = &state.transition else { return BTreeSet::new() };
     let joint = transition.moves.values().filter(|moving| moving.phase == Phase::Joint);
@@ -159,7 +160,7 @@ fn taking_part(state: &ClusterState) -> BTreeSet<NodeId> {
     filling.chain(transition.dropping.keys().copied()).collect()
 }
 
-/// Those without whom it cannot go on, and who are down.
+/// Describes a down node that blocks the ring change, if there is one.
 fn away(view: View<'_>) -> Option<String> {
     let state = view.state();
     let transition = state.transition.as_ref()?;

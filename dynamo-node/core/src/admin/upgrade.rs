@@ -14,7 +14,7 @@ use crate::context::Context;
 use crate::state::{ClusterState, Status};
 use crate::view::View;
 
-/// Raises the protocol in the version to come, if every member speaks it.
+/// Raises the protocol in the next version, if every member supports it.
 pub(super) fn finish(
     cx: &Context<'_>,
     view: View<'_>,
@@ -36,7 +36,7 @@ pub(super) fn finish(
     Ok(Done::Set { version: next.version })
 }
 
-/// Why the upgrade cannot be finished as long as this member is as it is.
+/// Why this member blocks the upgrade, if it does.
 fn hindrance(cx: &Context<'_>, view: View<'_>, node: NodeId, name: &Name, to: Protocol) -> Option<String> {
     let program = if node == cx.me.node { Some(&cx.me.program) } else { view.members.programs.get(&node) };
     let Some(Program { version, speaks }) = program else {
@@ -49,7 +49,7 @@ fn hindrance(cx: &Context<'_>, view: View<'_>, node: NodeId, name: &Name, to: Pr
     })
 }
 
-/// What is asked takes more than some member may understand.
+/// The error for a request that needs a newer protocol than the cluster's.
 pub(super) fn unfinished(needs: Protocol, protocol: Protocol) -> Failure {
     let reason = format!(
         "this requires protocol {needs}, but the cluster is at protocol {protocol} until its upgrade \
@@ -58,7 +58,7 @@ pub(super) fn unfinished(needs: Protocol, protocol: Protocol) -> Failure {
     Failure::Refused { reason }
 }
 
-/// Who is to join has to speak what the members speak.
+/// Rejects joiners that do not support the cluster's protocol.
 pub(super) fn check_joiners(view: View<'_>, cx: &Context<'_>, changes: &[Change]) -> Result<(), Failure> {
     let state = view.state();
     let joins = |name: &Name| {

@@ -16,24 +16,23 @@ pub fn is_conditionally_written(got: &Got) -> bool {
     got.siblings.iter().any(|sibling| sibling.value.is_some() && sibling.dot.actor == Actor::CONSENSUS.0)
 }
 
-/// The key has so many siblings that differ, so a command that needs one value cannot run.
+/// A command needs a single value, but the key has this many conflicting siblings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Conflict(pub usize);
 
 /// The only value of a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Entry {
-    /// The value.
     pub value: Value,
-    /// When it expires, in milliseconds since 1970.
+    /// The expiry time, in milliseconds since the Unix epoch.
     pub expires_ms: Option<u64>,
-    /// The context that replaces it.
+    /// The context for replacing this value.
     pub context: Context,
     written_ms: u64,
 }
 
 impl Entry {
-    /// What a read has found. Siblings with equal values count as one, which lives as long as any of them.
+    /// Extracts the value from a read. Siblings with equal values count as one, with the latest expiry.
     pub fn of(got: &Got) -> Result<Option<Self>, Conflict> {
         match Contents::of(&got.siblings) {
             Contents::Absent => Ok(None),
@@ -52,11 +51,10 @@ impl Entry {
 pub enum Command {
     /// SET and its variants.
     Set {
-        /// The new value.
         value: Value,
-        /// `None` keeps that of the present value.
+        /// `None` keeps the current expiry.
         expiry: Option<Expiry>,
-        /// What the client has seen.
+        /// The context supplied by the client.
         context: Option<Context>,
     },
     /// DEL: deletes every sibling.
@@ -117,7 +115,7 @@ impl Command {
 pub struct Mutation {
     /// `None` deletes.
     pub value: Option<Value>,
-    /// What it replaces.
+    /// Identifies the versions to replace.
     pub context: Option<Context>,
     /// How it ranks under last-writer-wins.
     pub stamping: Stamping,
@@ -139,7 +137,8 @@ impl Mutation {
         Self { value: Some(value), context, stamping: Stamping::At(now_us), time_to_live_ms }
     }
 
-    /// As a put with the bucket's settings. Its TTL counts from the time of the decision, which the request has to carry.
+    /// Converts to a put with the bucket's settings. The TTL is relative to the time of the decision, which
+    /// the request must carry.
     pub fn into_put(self, bucket: BucketId, key: Key) -> Put {
         let Self { value, context, time_to_live_ms, .. } = self;
         Put { bucket, key, value, context, w: None, strict: None, durability: None, time_to_live_ms }

@@ -1,17 +1,17 @@
-//! Decides whether a request is sent again, and what its client is finally told.
+//! Decides whether to retry a request, and which result its client gets.
 
 use shared::error::{Failure, Outcome};
 use shared::wire::rpc::{Answer, Request, Stamping, Verb};
 
-/// The pauses before the retries. Together they are about as long as members take to notice that one is gone.
+/// The delay before each retry. Their sum is about the time that failure detection takes.
 const PAUSES_MS: [u64; 5] = [10, 50, 150, 400, 900];
 
-/// What follows an attempt.
+/// The action after an attempt.
 #[derive(Debug)]
 pub enum Next {
-    /// The client is told this.
+    /// Return this result to the client.
     Done(Result<Answer, Failure>),
-    /// The request is sent again after so many milliseconds.
+    /// Retry after this many milliseconds.
     Again(u64),
 }
 
@@ -26,12 +26,11 @@ pub struct Retries {
 }
 
 impl Retries {
-    /// Before the first attempt.
     pub fn new(request: Request) -> Self {
         Self { request, pauses: 0, is_relayed: false, unknown: None }
     }
 
-    /// The request of the next attempt, which has so many milliseconds left.
+    /// Builds the next attempt, with the remaining time as its timeout.
     pub fn request(&self, left_ms: u64) -> Request {
         let mut request = self.request.clone();
         request.timeout_ms = u32::try_from(left_ms).unwrap_or(u32::MAX);
@@ -43,7 +42,7 @@ impl Retries {
         self.is_relayed
     }
 
-    /// Takes the result of an attempt.
+    /// Records the result of an attempt.
     pub fn next(&mut self, result: Result<Answer, Failure>, left_ms: u64) -> Next {
         let failure = match result {
             Ok(Answer::Outranked(rank)) => {
@@ -80,7 +79,7 @@ impl Retries {
         }
     }
 
-    /// What the client is told if this failure ends the request.
+    /// The final error: an earlier unknown outcome if there was one, otherwise `failure`.
     pub fn give_up(&mut self, failure: Failure) -> Failure {
         self.unknown.take().unwrap_or(failure)
     }

@@ -14,33 +14,32 @@ use crate::effect::{Effect, Notice};
 use crate::state::ClusterState;
 use crate::time::Instant;
 
-/// So often a member has to come back to where it was, for two machines to be behind it. One that moves does not.
+/// A member that flips back to its previous address this many times is running on two machines.
 const RETURNS: u32 = 2;
 
-/// After so long at one place its way there is forgotten, in milliseconds.
+/// A member's address history expires after this long at one address.
 const SETTLED_AFTER_MS: u64 = 60_000;
 
-/// Who has moved.
+/// The members' advertised addresses.
 #[derive(Debug, Default)]
 pub(crate) struct Addresses {
-    /// Where members said that they are, and in which start.
+    /// Addresses that differ from the metadata, with the boot number that advertised each.
     told: BTreeMap<NodeId, (Boot, SocketAddr)>,
-    /// From where each was heard last, and before.
     ways: BTreeMap<NodeId, Way>,
 }
 
-/// How a member came to where it is.
+/// A member's current and previous address, for detecting clones.
 #[derive(Debug)]
 struct Way {
     here: SocketAddr,
     before: Option<SocketAddr>,
     since: Instant,
-    /// How often it went back to where it had come from.
+    /// Consecutive flips back to the previous address.
     returns: u32,
 }
 
 impl Way {
-    /// Whether it goes to and fro as no machine does; `true` once, when that shows.
+    /// Records an address. Returns true once, when the flips first indicate a clone.
     fn goes_to(&mut self, address: SocketAddr, now: Instant) -> bool {
         if self.here == address {
             return false;
@@ -54,7 +53,7 @@ impl Way {
 }
 
 impl Addresses {
-    /// Notes from where a member speaks. A copy of its machine speaks from elsewhere, and the two are heard by turns.
+    /// Records a member's address, and warns if it alternates, as it does when the machine was cloned.
     fn follow(&mut self, cx: &mut Context<'_>, (from, name): (NodeId, &Name), address: SocketAddr) {
         let now = cx.now.monotonic;
         let new = || Way { here: address, before: None, since: now, returns: 0 };
@@ -67,7 +66,7 @@ impl Addresses {
         }
     }
 
-    /// Where two machines are that speak as one member.
+    /// The addresses of two machines that are running as this member, if any.
     pub(crate) fn machines_of(&self, node: NodeId, now: Instant) -> Option<[SocketAddr; 2]> {
         let way = self.ways.get(&node).filter(|way| way.returns >= RETURNS)?;
         let mut machines = [way.here, way.before.filter(|_| now.since_ms(way.since) < SETTLED_AFTER_MS)?];
@@ -75,7 +74,7 @@ impl Addresses {
         Some(machines)
     }
 
-    /// A member says where it is.
+    /// Handles the address that a member advertises for itself.
     pub(crate) fn hear(
         &mut self,
         cx: &mut Context<'_>,
@@ -89,7 +88,7 @@ impl Addresses {
         if known.is_some_and(|&(known, _)| known > boot) {
             return;
         }
-        // Also where it is declared: hearsay may have led elsewhere.
+        // Do this even if it matches the metadata, since gossip may have supplied a wrong address.
         cx.effects.push(Effect::Introduce(from, address));
         if member.address == address {
             self.told.remove(&from);
@@ -98,7 +97,7 @@ impl Addresses {
         }
     }
 
-    /// Another member passes on where members are that it has heard itself.
+    /// Handles changed addresses that another member has observed directly.
     pub(crate) fn hear_of(
         &self,
         cx: &mut Context<'_>,
@@ -114,12 +113,12 @@ impl Addresses {
         }
     }
 
-    /// Members that were heard from elsewhere, for whoever may look for them.
+    /// The members whose advertised address differs from the metadata.
     pub(crate) fn moved(&self) -> Vec<(NodeId, SocketAddr)> {
         self.told.iter().map(|(&node, &(_, address))| (node, address)).collect()
     }
 
-    /// Where every member is to be dialled.
+    /// The address to dial for each member.
     pub(crate) fn current(&self, state: &ClusterState) -> BTreeMap<NodeId, SocketAddr> {
         let declared = state.members.iter().map(|(&node, member)| (node, member.address));
         declared
@@ -127,7 +126,7 @@ impl Addresses {
             .collect()
     }
 
-    /// A version is in force that may say where they are.
+    /// Drops the addresses that a new metadata version has recorded, and those of former members.
     pub(crate) fn entered(&mut self, state: &ClusterState) {
         self.told.retain(|node, (_, address)| {
             state.members.get(node).is_some_and(|member| member.address != *address)

@@ -17,24 +17,24 @@ use crate::message::{Body, Standing};
 use crate::state::ClusterState;
 use crate::time::Instant;
 
-/// How much of what another owner holds of a partition a comparison has brought here.
+/// How much of a peer's replica an exchange has fetched.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Coverage {
-    /// All of it.
+    /// Every record.
     Whole,
-    /// Not the records that the owner could not read. It may have refilled them when it is asked again.
+    /// All but the records that the peer could not read. A later exchange may find them repaired.
     Gaps { again_at: Instant },
 }
 
-/// The owners that a partition was compared with.
+/// The owners from which a partition has been repaired.
 type Comparisons = BTreeMap<NodeId, Coverage>;
 
-/// The hints that one member keeps for this node.
+/// The hints that one member holds for this node.
 #[derive(Debug, Clone, Copy)]
 struct Coming {
-    /// The fewest that it has reported.
+    /// The lowest count that it has reported.
     count: u64,
-    /// Until when comparisons wait for them to get fewer.
+    /// Anti-entropy waits until then for the count to drop.
     awaited_until: Instant,
 }
 
@@ -43,51 +43,52 @@ struct Coming {
 pub(crate) struct Rebuild {
     pub(crate) partitions_done: u32,
     pub(crate) partitions_total: u32,
-    /// What comparisons have brought, in this start.
+    /// Records received in this incarnation.
     pub(crate) records: u64,
     pub(crate) bytes: u64,
     /// When the first record arrived.
     pub(crate) since: Option<Instant>,
 }
 
-/// What a start has learned of what it may have missed.
+/// The catch-up state of this incarnation.
 #[derive(Debug, Default)]
 pub(crate) struct CaughtUp {
     lost_data: bool,
-    /// Whether this start began without a metadata version. Its disk may be new, though the first version that it heard gives it nothing.
+    /// Whether this incarnation started without metadata. It may have been wiped even if it owns nothing in
+    /// the first version that it receives.
     began_empty: bool,
-    /// Partitions whose data was set aside since the start (rule P9).
+    /// Partitions that were quarantined or lost data in this incarnation (rule P9).
     lost: BTreeSet<PartitionId>,
-    /// Partitions in which data was lacking, and that are whole again, until somebody takes note.
+    /// Partitions that have finished rebuilding, until the node collects them.
     refilled: Vec<PartitionId>,
-    /// Partitions that were compared with an intact owner since their last loss.
+    /// Partitions that were repaired from an intact owner since their last loss.
     restored: BTreeSet<PartitionId>,
-    /// Partitions owned here, with the owners they were compared with since the start; taken out when they count.
+    /// Owned partitions that have not caught up, with their completed exchanges.
     waiting: BTreeMap<PartitionId, Comparisons>,
-    /// Those of them that may count by now. A large ring is not looked through after each comparison.
+    /// The waiting partitions to re-evaluate. This avoids scanning a large ring after each exchange.
     changed: BTreeSet<PartitionId>,
-    /// Partitions that this node answers for, clockwise.
+    /// Partitions for which this node serves reads, in ring order.
     answered: Vec<PartitionId>,
-    /// Members that have said, since this start, that they keep no hints for this node.
+    /// Members that have reported no hints for this node in this incarnation.
     hintless: BTreeSet<NodeId>,
-    /// What is known of the hints at other members.
     coming: BTreeMap<NodeId, Coming>,
-    /// When the others were last asked for hints.
+    /// When peers were last asked for their hint counts.
     asked: Option<Instant>,
-    /// Of the current rebuild. Its partitions are those that count again.
+    /// The progress of the current rebuild. It counts only partitions that have caught up.
     rebuilt: Rebuild,
-    /// Votes on keys take longer to count.
+    /// Voting on keys has stricter conditions than serving reads.
     pub(crate) voting: Voting,
 }
 
 impl CaughtUp {
-    /// Begins a start on a metadata version: nothing is compared yet.
+    /// Starts catch-up for every owned partition.
     pub(crate) fn begin(&mut self, state: &ClusterState, me: NodeId, lost_data: bool) {
         self.lost_data = lost_data;
         self.voting.begin(state, me, lost_data);
         self.answered = state.answered_by(me).collect();
         self.waiting = self.answered.iter().map(|&partition| (partition, Comparisons::new())).collect();
-        // The others may say only now that the store is a copy, when part of it is set aside already.
+        // Keep known losses: some partitions may be quarantined before peers report that the store was
+        // restored.
         self.lost.retain(|partition| self.answered.binary_search(partition).is_ok());
         self.changed = self.waiting.keys().copied().collect();
         self.restored.clear();
@@ -97,21 +98,23 @@ impl CaughtUp {
         self.rebuilt = Rebuild::default();
     }
 
-    /// The same for a start that was told its first version by another node.
+    /// Starts catch-up on a node that received its first metadata version from a peer.
     pub(crate) fn begin_empty(&mut self, state: &ClusterState, me: NodeId, lost_data: bool) {
         self.begin(state, me, lost_data);
         self.began_empty = true;
     }
 
-    /// Whether a version may rest on transfers into a store that this node no longer has.
+    /// Whether a version may rely on transfers into a store that this node has since lost.
     ///
-    /// A new store draws a `memory` (rule P12) and keeps it on disk. The version that hands a partition over names the memory of the
-    /// store that was filled. So a mismatch shows a wipe even after a restart, when `began_empty` is forgotten.
+    /// A new store draws and persists a storage id (rule P12). The version that hands a partition over
+    /// records the id of the store that received it. So a mismatch reveals a wipe even after a restart, which
+    /// clears `began_empty`.
     fn may_be_wiped(&self, state: &ClusterState, me: NodeId, memory: Option<u64>) -> bool {
         self.began_empty || is_unnamed(state, me, memory)
     }
 
-    /// Whether a version shows that this node was wiped: its store is new, and is to answer for a partition that it has not filled.
+    /// Whether a version shows that this node was wiped: its store is new, but it must serve a partition that
+    /// it has not received.
     pub(crate) fn is_wiped_under(
         &self,
         state: &ClusterState,
@@ -123,8 +126,8 @@ impl CaughtUp {
             && gained(&self.answered, state.answered_by(me)).any(|partition| !is_filled(partition))
     }
 
-    /// What was here of a partition is set aside: nothing that this node answers for it counts until it is refilled. False if it
-    /// answers for it to nobody, and so lacks nothing.
+    /// Records data loss in a partition, so that no response counts until it is rebuilt. Returns false if
+    /// this node does not serve reads for it.
     pub(crate) fn lose(&mut self, partition: PartitionId) -> bool {
         self.voting.lose(partition);
         let is_answered = self.answered.binary_search(&partition).is_ok();
@@ -140,7 +143,7 @@ impl CaughtUp {
         is_answered
     }
 
-    /// The same for rows that are two purge epochs behind.
+    /// Like [`Self::lose`], for a partition that is two purge epochs behind.
     pub(crate) fn quarantine(&mut self, partition: PartitionId) -> bool {
         let had_votes = !self.voting.lacks_votes_in(partition);
         let is_answered = self.lose(partition);
@@ -150,20 +153,20 @@ impl CaughtUp {
         is_answered
     }
 
-    /// Whether anything is still to be compared.
+    /// Whether any partition has yet to catch up.
     pub(crate) fn is_waiting(&self) -> bool {
         !self.waiting.is_empty()
     }
 
-    /// Begins with a cluster that was founded this moment: there is nothing that could have been missed.
+    /// Starts with everything caught up, since a newly bootstrapped cluster has no writes to miss.
     pub(crate) fn begin_bootstrapped(&mut self, state: &ClusterState, me: NodeId) {
         self.begin(state, me, false);
         self.waiting.clear();
         self.voting = Voting::default();
     }
 
-    /// Another version is in force: this node may answer for other partitions. One that was filled here since the start
-    /// counts at once; one that was filled before it, or not at all, has to be compared first.
+    /// Updates the owned partitions for a new metadata version. A gained partition counts immediately if this
+    /// incarnation completed its transfer, and otherwise has to catch up.
     pub(crate) fn moved(
         &mut self,
         [before, state]: [&ClusterState; 2],
@@ -175,14 +178,14 @@ impl CaughtUp {
         let answered: Vec<PartitionId> = state.answered_by(me).collect();
         self.waiting.retain(|partition, _| answered.binary_search(partition).is_ok());
         for (&partition, compared) in &mut self.waiting {
-            // A former owner gets no writes any more: having been compared with it says nothing.
+            // An exchange with a former owner proves nothing, because it has stopped receiving writes.
             let readers = state.placed(partition).readers();
-            // Nor does an owner that stayed in a resize, and may have been compared with before it was filled.
+            // Nor does one before a change of N, when the peer may not have completed its own repair.
             let is_resized = before.factor_of(before.placed(partition).readers()) != state.factor_of(readers);
             compared.retain(|peer, _| readers.contains(peer) && !is_resized);
         }
         for partition in gained(&self.answered, answered.iter().copied()) {
-            // If the handover rests on an earlier store, that may have voted as an owner since.
+            // If the partition was handed over to an earlier store, that store may have voted as an owner.
             if is_unnamed(state, me, memory) || ((may_be_wiped || self.lost_data) && !is_filled(partition)) {
                 self.voting.lose(partition);
             }
@@ -198,17 +201,18 @@ impl CaughtUp {
         self.voting.reconsider();
     }
 
-    /// Whether the store lacks data that it once acknowledged, and was not refilled yet.
+    /// Whether the store has lost acknowledged data and is not yet rebuilt.
     pub(crate) fn lacks_data(&self) -> bool {
         (self.lost_data || !self.lost.is_empty()) && self.lacking().next().is_some()
     }
 
-    /// Partitions in which it does.
+    /// The partitions that have lost data and are not yet rebuilt.
     pub(crate) fn lacking(&self) -> impl Iterator<Item = PartitionId> + '_ {
         self.waiting.keys().copied().filter(|partition| self.lost_data || self.lost.contains(partition))
     }
 
-    /// How far the rebuild is, if data is lacking. A partition is done once one owner's records are here.
+    /// The progress of the rebuild, if there is one. A partition is done once one owner's records have
+    /// arrived.
     pub(crate) fn rebuild(&self) -> Option<Rebuild> {
         let mut rebuild = Rebuild { partitions_total: self.rebuilt.partitions_done, ..self.rebuilt };
         for compared in self.lacking().filter_map(|partition| self.waiting.get(&partition)) {
@@ -218,7 +222,7 @@ impl CaughtUp {
         self.lacks_data().then_some(rebuild)
     }
 
-    /// Catching up has brought records.
+    /// Counts records received during catch-up.
     pub(crate) fn received(&mut self, now: Instant, course: Course) {
         if course.records > 0 {
             self.rebuilt.records += course.records;
@@ -227,18 +231,18 @@ impl CaughtUp {
         }
     }
 
-    /// How many partitions are owned here.
+    /// The number of owned partitions.
     pub(crate) fn owned(&self) -> u32 {
         u32::try_from(self.answered.len()).unwrap_or(u32::MAX)
     }
 
-    /// In how many of them "not found" counts.
+    /// The number of partitions that have caught up.
     pub(crate) fn compared(&self) -> u32 {
         let compared = self.answered.len().saturating_sub(self.waiting.len());
         u32::try_from(compared).unwrap_or(u32::MAX)
     }
 
-    /// What this node's answers are worth in a partition that it owns.
+    /// Which of this node's responses count in a partition that it owns.
     pub(crate) fn standing(&self, partition: PartitionId) -> Standing {
         match (self.waiting.contains_key(&partition), self.lost_data || self.lost.contains(&partition)) {
             (false, _) => Standing::Compared,
@@ -247,7 +251,7 @@ impl CaughtUp {
         }
     }
 
-    /// The partitions that still want a comparison with this owner, which has stored that metadata version.
+    /// The partitions that still need an exchange with `peer`, whose stored metadata is at `version`.
     pub(crate) fn wanting<'a>(
         &'a self,
         (peer, version): (NodeId, u64),
@@ -269,7 +273,7 @@ impl CaughtUp {
         self.waiting.iter().filter(wants).map(|(&partition, _)| partition).chain(for_votes)
     }
 
-    /// A partition was compared with another owner, and everything that came of it is synced.
+    /// Records a completed exchange. Its records must already be synced.
     pub(crate) fn compared_with(&mut self, partition: PartitionId, peer: NodeId, coverage: Coverage) {
         if let Some(compared) = self.waiting.get_mut(&partition) {
             let known = compared.entry(peer).or_insert_with(|| coverage);
@@ -280,7 +284,7 @@ impl CaughtUp {
         }
     }
 
-    /// Notes a comparison with an owner that has lost nothing.
+    /// Records a completed exchange with an intact owner.
     pub(crate) fn restored(&mut self, partition: PartitionId) {
         self.restored.insert(partition);
     }
@@ -290,24 +294,25 @@ impl CaughtUp {
         rebuilt.iter().copied().filter(|partition| !self.restored.contains(partition)).collect()
     }
 
-    /// The partitions in which data was lacking, and that are whole again since the last call.
+    /// Takes the partitions that have finished rebuilding since the last call.
     pub(crate) fn take_refilled(&mut self) -> Vec<PartitionId> {
         std::mem::take(&mut self.refilled)
     }
 
-    /// A member keeps so many hints for this node.
+    /// Records how many hints a member holds for this node.
     pub(crate) fn hints_at(&mut self, cx: &Context<'_>, member: NodeId, count: u64) {
         if count == 0 {
             self.hintless.insert(member);
         } else if self.coming.get(&member).is_none_or(|coming| count < coming.count) {
-            // It reports once in `retry_after_ms`.
+            // The member reports once per `retry_after_ms`.
             let awaited_until = cx.now.monotonic.plus_ms(2 * cx.config.retry_after_ms);
             self.coming.insert(member, Coming { count, awaited_until });
         }
     }
 
-    /// Whether comparisons wait for hints from one of these members. They would bring the same records a second time, and count only
-    /// afterwards anyway. Lost data does not wait: it has one copy too few.
+    /// Whether anti-entropy should wait for hints from a reachable member. It would transfer the same records
+    /// again, and cannot complete catch-up before they arrive. A rebuild never waits, because its data is
+    /// under-replicated.
     pub(crate) fn awaits_hints(&self, mut reachable: impl Iterator<Item = NodeId>, now: Instant) -> bool {
         let is_awaited = |member: NodeId| {
             !self.hintless.contains(&member)
@@ -316,18 +321,18 @@ impl CaughtUp {
         self.is_waiting() && !self.lacks_data() && reachable.any(is_awaited)
     }
 
-    /// Asks a member for hints, unless it has said that it keeps none. Each is asked after a start even if nothing waits for it: its
-    /// answer also tells whether it has met a later start.
+    /// Asks a member for its hint count, unless it has reported zero. Every member is asked after a start,
+    /// even with nothing to catch up, because the response also reveals a restored store.
     pub(crate) fn ask_hints_of(&mut self, cx: &mut Context<'_>, member: NodeId) {
         if !self.hintless.contains(&member) {
-            // Until it answers, it may keep any number.
+            // Assume that it has hints until it responds.
             self.hints_at(cx, member, u64::MAX);
             let life = cx.ids.life();
             cx.send(member, Body::AskHints { life });
         }
     }
 
-    /// Whether it is time to ask again for hints; an answer may have been lost.
+    /// Whether the hint requests are due to be resent. If so, restarts the timer.
     pub(super) fn is_time_to_ask(&mut self, now: Instant, retry_after_ms: u64) -> bool {
         let is_time = self.asked.is_none_or(|asked| now >= asked.plus_ms(retry_after_ms));
         if is_time {
@@ -336,12 +341,12 @@ impl CaughtUp {
         is_time
     }
 
-    /// When it is next time to ask.
+    /// When the hint requests are next resent.
     pub(crate) fn deadline(&self, retry_after_ms: u64) -> Option<Instant> {
         self.asked.filter(|_| !self.waiting.is_empty()).map(|asked| asked.plus_ms(retry_after_ms))
     }
 
-    /// Counts what may be counted now. True if that was the last of it.
+    /// Completes catch-up for the partitions that qualify. Returns true if this completed the last one.
     pub(crate) fn settle(
         &mut self,
         state: &ClusterState,
@@ -355,7 +360,7 @@ impl CaughtUp {
             {
                 self.waiting.remove(&partition);
                 self.voting.caught_up(partition);
-                // What was set aside before a restart is not known here any more: any of them may have been.
+                // After a restart it is unknown which partitions were quarantined, so all count as rebuilt.
                 if self.lost.remove(&partition) || self.lost_data {
                     self.refilled.push(partition);
                     self.rebuilt.partitions_done += 1;
@@ -370,19 +375,21 @@ impl CaughtUp {
         self.voting.settle(state, me, |partition| self.waiting.contains_key(&partition));
     }
 
-    /// Whether these comparisons are enough. One with gaps proves nothing, but once every other owner has sent what it can read there is
-    /// no more to be had. To wait on would be for ever: a damaged record is refilled only from owners that are whole.
+    /// Whether these exchanges complete a partition's catch-up.
+    ///
+    /// One with gaps does not count, unless every other owner has sent what it can read. Waiting longer would
+    /// deadlock, because a corrupt record is repaired only from intact owners.
     fn is_enough(&self, state: &ClusterState, partition: PartitionId, compared: &Comparisons) -> bool {
         let owners = state.placed(partition).readers().len();
         let whole = compared.values().filter(|coverage| **coverage == Coverage::Whole).count();
         whole >= self.needed(state, partition, owners) || compared.len() + 1 >= owners
     }
 
-    /// With how many others a partition of so many owners must be compared.
+    /// The number of other owners from which a partition must be repaired.
     ///
-    /// An acknowledged write is held by W owners. A node that lost nothing may be none of them: of its N-1 fellows at
-    /// least W then hold it, and any N-W of them include one. A node that lost data may have been one of them: W-1
-    /// fellows hold it, and it takes one more. It never trusts a single one: that may be an old copy, and not know it.
+    /// An acknowledged write is on W owners. If an intact node missed it, W of the N-1 others have it, so any
+    /// N-W of them include one. A node that lost data may have been among the W, and needs one more. It also
+    /// needs at least two, since a single peer may be an undetected restored copy.
     fn needed(&self, state: &ClusterState, partition: PartitionId, owners: usize) -> usize {
         let written = state.write_quorum_least(state.placed(partition).readers());
         let others_without_it = owners.saturating_sub(usize::from(written));
@@ -397,7 +404,7 @@ fn is_unnamed(state: &ClusterState, me: NodeId, memory: Option<u64>) -> bool {
     memory.is_some_and(|memory| state.memories.get(&me) != Some(&memory))
 }
 
-/// The partitions of `now` that `before` lacks. Both are clockwise.
+/// The partitions in `now` but not in `before`. Both must be sorted.
 fn gained(
     before: &[PartitionId],
     now: impl Iterator<Item = PartitionId>,

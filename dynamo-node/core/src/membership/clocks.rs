@@ -88,7 +88,7 @@ impl Clocks {
     fn update_median(&mut self) {
         let mut offsets: Vec<i64> = self.peers.values().filter_map(|peer| peer.offset_ms).collect();
         offsets.sort_unstable();
-        // So many peers may lie on one side without being a majority of all clocks.
+        // Up to this many peers can be on one side without forming a majority of all clocks.
         let half = offsets.len().div_ceil(2);
         self.median_range = offsets.iter().rev().nth(half).copied().zip(offsets.get(half).copied());
     }

@@ -18,48 +18,47 @@ use crate::message::Body;
 use crate::state::Edition;
 use crate::time::Instant;
 
-/// How many times a node may fall and rise before it has to be steady first.
+/// The number of flaps at which damping starts.
 const FLAPS_FREE: u32 = 3;
 
-/// For how long a flapping node must answer before it is up, in milliseconds; doubled with every further flap.
+/// How long a flapping node must respond before it is marked up. Doubles with each further flap.
 const STEADY_MS: u64 = 500;
 
-/// The longest that a flapping node has to be steady, in milliseconds.
 const STEADY_MAX_MS: u64 = 8_000;
 
-/// After how long without a fall one flap is forgotten, in milliseconds.
+/// The flap count drops by one after this long without a flap.
 const FLAP_FORGOTTEN_MS: u64 = 20_000;
 
 #[derive(Debug)]
 struct Observed {
     heard: Instant,
-    /// Since when a probe is unanswered.
+    /// When the oldest unanswered probe was sent.
     asked: Option<Instant>,
     /// When it was last probed.
     pinged: Instant,
     timeouts: Timeouts,
     liveness: Liveness,
     since: Instant,
-    /// Falls that are not forgotten yet.
+    /// The number of recent transitions from up.
     flaps: u32,
-    /// When the last fall was, or when one was last forgotten.
+    /// When the flap count last changed.
     fell: Instant,
-    /// Since when it has answered without a break, while it is not called up.
+    /// Since when the peer has responded continuously while not marked up.
     steady_since: Option<Instant>,
     edition: Option<Edition>,
     boot: Boot,
-    /// Whether it leaves its work to others, as it last said.
+    /// The drain flag of its last message.
     is_draining: bool,
 }
 
-/// How this node observes each of the others.
+/// The failure detector's state for all peers.
 #[derive(Debug, Default)]
 pub(crate) struct LivenessTable {
     peers: BTreeMap<NodeId, Observed>,
     looked: Option<Instant>,
 }
 
-/// One node, as it is observed.
+/// A snapshot of one peer's state.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Seen {
     pub(crate) node: NodeId,
@@ -70,7 +69,7 @@ pub(crate) struct Seen {
 }
 
 impl LivenessTable {
-    /// Observes exactly these nodes from now on. A new one is suspect until it is heard.
+    /// Sets the peers to monitor. A new one is suspect until it sends a message.
     pub(crate) fn watch(&mut self, nodes: impl Iterator<Item = NodeId>, now: Instant) {
         let nodes: std::collections::BTreeSet<NodeId> = nodes.collect();
         self.peers.retain(|node, _| nodes.contains(node));
@@ -92,12 +91,11 @@ impl LivenessTable {
         }
     }
 
-    /// Whether a node answers.
     pub(crate) fn is_up(&self, node: NodeId) -> bool {
         self.peers.get(&node).is_some_and(|peer| peer.liveness == Liveness::Up)
     }
 
-    /// Whether a node answers, or has not been silent for long.
+    /// Whether a peer is up or suspect.
     pub(crate) fn is_not_down(&self, node: NodeId) -> bool {
         self.peers.get(&node).is_some_and(|peer| peer.liveness != Liveness::Down)
     }
@@ -110,19 +108,18 @@ impl LivenessTable {
         })
     }
 
-    /// Whether a node was never heard, but has hardly had the time to connect.
+    /// Whether a peer has never been seen, but has not had enough time to connect.
     pub(crate) fn is_expected(&self, cx: &Context<'_>, node: NodeId) -> bool {
         self.peers.get(&node).is_some_and(|peer| {
             peer.boot == Boot::default() && cx.now.monotonic.since_ms(peer.heard) < cx.config.suspect_after_ms
         })
     }
 
-    /// The nodes that answer.
+    /// The peers that are up.
     pub(crate) fn up(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.peers.iter().filter(|(_, peer)| peer.liveness == Liveness::Up).map(|(&node, _)| node)
     }
 
-    /// Every node that is observed.
     pub(crate) fn iter(&self) -> impl Iterator<Item = Seen> + '_ {
         self.peers.iter().map(|(&node, peer)| Seen {
             node,
@@ -133,29 +130,27 @@ impl LivenessTable {
         })
     }
 
-    /// A node says whether it leaves its work to others.
     pub(crate) fn drains(&mut self, node: NodeId, is_draining: bool) {
         if let Some(peer) = self.peers.get_mut(&node) {
             peer.is_draining = is_draining;
         }
     }
 
-    /// Whether a node leaves its work to others.
     pub(crate) fn is_draining(&self, node: NodeId) -> bool {
         self.peers.get(&node).is_some_and(|peer| peer.is_draining)
     }
 
-    /// The version of the cluster metadata that a node was last heard to have stored.
+    /// The metadata version in a peer's last message.
     pub(crate) fn edition_of(&self, node: NodeId) -> Option<Edition> {
         self.peers.get(&node)?.edition
     }
 
-    /// The highest start of a node that was heard of; zero: none.
+    /// A peer's highest known boot number, or zero.
     pub(crate) fn boot_of(&self, node: NodeId) -> Boot {
         self.peers.get(&node).map(|peer| peer.boot).unwrap_or_default()
     }
 
-    /// A node was heard. True if it is up now and was not before.
+    /// Records a message from a peer. Returns true if this marks it up.
     pub(crate) fn heard(
         &mut self,
         node: NodeId,
@@ -169,7 +164,7 @@ impl LivenessTable {
         peer.heard(node, cx)
     }
 
-    /// Whether hearing this of a node changes nothing but when it was last heard.
+    /// Whether a message with this header would change only the peer's last-seen time.
     pub(crate) fn is_known(
         &self,
         node: NodeId,
@@ -183,14 +178,14 @@ impl LivenessTable {
         })
     }
 
-    /// A node was heard then, with nothing new.
+    /// Updates only a peer's last-seen time.
     pub(crate) fn heard_again(&mut self, node: NodeId, at: Instant) {
         if let Some(peer) = self.peers.get_mut(&node) {
             peer.heard = peer.heard.max(at);
         }
     }
 
-    /// A link was lost: the node is suspected at once, and asked at once.
+    /// Marks a disconnected peer suspect, and makes its next probe due.
     pub(crate) fn unlinked(&mut self, node: NodeId, cx: &mut Context<'_>) {
         if let Some(peer) = self.peers.get_mut(&node)
             && peer.liveness == Liveness::Up
@@ -200,14 +195,14 @@ impl LivenessTable {
         }
     }
 
-    /// A link stands: the node is asked at once.
+    /// Probes a newly connected peer.
     pub(crate) fn linked(&mut self, node: NodeId, cx: &mut Context<'_>) {
         if let Some(peer) = self.peers.get_mut(&node) {
             peer.probe(node, cx);
         }
     }
 
-    /// Judges silences and probes those that were not heard. Returns who is down by now and was not before.
+    /// Applies timeouts and probes silent peers. Returns those newly marked down.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>, distances: &Distances) -> Vec<NodeId> {
         self.forgive_own_sleep(cx.now.monotonic, cx.config);
         let mut downed = Vec::new();
@@ -226,7 +221,7 @@ impl LivenessTable {
         (!self.peers.is_empty()).then(|| looked.plus_ms(config.ping_interval_ms))
     }
 
-    /// Those that have waited longest since they were heard or probed, up to so many.
+    /// Probes up to `probes_max` peers, preferring those least recently seen or probed.
     fn probe_some(&mut self, cx: &mut Context<'_>) {
         let (now, interval_ms) = (cx.now.monotonic, cx.config.ping_interval_ms);
         let last = |peer: &Observed| peer.heard.max(peer.pinged);
@@ -248,7 +243,7 @@ impl LivenessTable {
         }
     }
 
-    /// If this node itself slept, nobody was silent in that time.
+    /// Discounts the time during which this node was paused, so that peers are not blamed for it.
     fn forgive_own_sleep(&mut self, now: Instant, config: &Config) {
         let before = self.looked.replace(now).unwrap_or(now);
         let slept_ms = now.since_ms(before).saturating_sub(config.ping_interval_ms);
@@ -281,7 +276,7 @@ impl Observed {
         }
         let steady_since = *self.steady_since.get_or_insert(now);
         if now.since_ms(steady_since) < self.must_be_steady_ms() {
-            // It may still answer, and is asked; it is not counted on yet.
+            // A suspect peer receives requests, but is not relied on.
             self.turn(node, Liveness::Suspect, cx);
             return false;
         }

@@ -44,18 +44,17 @@ pub(crate) struct Members {
     pub(crate) waiting: WaitingNodes,
     pub(crate) unheard: Unheard,
     pub(crate) incarnations: Incarnations,
-    /// What the others report of their stores, and this node of its own.
+    /// The reported storage usage of each node, including this one.
     pub(crate) loads: BTreeMap<NodeId, Load>,
-    /// The releases that the others run, as they say.
+    /// The release that each peer reports.
     pub(crate) programs: BTreeMap<NodeId, Program>,
-    /// Who is somewhere else than declared.
     pub(crate) addresses: Addresses,
-    /// Since when this node has left its work to others; `None`: it does its share.
+    /// `None` unless this node is draining.
     pub(crate) draining_since: Option<Instant>,
 }
 
 impl Members {
-    /// Whether a node is counted on to answer; one always reaches oneself.
+    /// This node always counts itself as up.
     pub(crate) fn is_up(&self, node: NodeId) -> bool {
         node == self.me || self.liveness.is_up(node)
     }
@@ -66,23 +65,23 @@ impl Members {
         node == self.me || self.liveness.responds_within(node, cx.now.monotonic, limit_ms)
     }
 
-    /// Whether a node is to be spared, because it is about to be stopped. It answers all the same, and counts where it does.
+    /// Whether a node should be avoided because it is about to stop. Its responses still count.
     pub(crate) fn is_draining(&self, node: NodeId) -> bool {
         if node == self.me { self.draining_since.is_some() } else { self.liveness.is_draining(node) }
     }
 
-    /// Whether a node answers, and is not to be spared.
+    /// Whether a node is up and not draining.
     pub(crate) fn is_at_hand(&self, node: NodeId) -> bool {
         self.is_up(node) && !self.is_draining(node)
     }
 
-    /// Takes the base round-trip time of a link.
+    /// Records the base round-trip time of a link.
     pub(crate) fn set_round_trip(&mut self, node: NodeId, round_trip_us: u64) {
         self.distances.set(node, round_trip_us);
         self.find_farthest();
     }
 
-    /// Has to follow every change of membership.
+    /// Must be called after every membership change.
     pub(crate) fn find_farthest(&mut self) {
         self.distances.find_farthest(self.liveness.iter().map(|seen| seen.node));
     }
@@ -110,19 +109,19 @@ impl Members {
         2 * nodes.into_iter().map(|node| self.round_trip_ms(node)).max().unwrap_or(0)
     }
 
-    /// Asks every member that answers whether it keeps hints for this node, until it keeps none (rule P7).
+    /// Polls each live member until it holds no hints for this node (rule P7).
     pub(crate) fn ask_hints(&mut self, cx: &mut Context<'_>) {
         if self.caught_up.is_time_to_ask(cx.now.monotonic, cx.config.retry_after_ms) {
             self.liveness.up().for_each(|member| self.caught_up.ask_hints_of(cx, member));
         }
     }
 
-    /// Asks owners how far partitions were reaped of which this node has not heard (rule P9).
+    /// Asks owners for the purge epochs that this node does not know yet (rule P9).
     pub(crate) fn ask_epochs(&mut self, cx: &mut Context<'_>, state: &ClusterState) {
         self.unheard.tick(cx, state, &self.liveness);
     }
 
-    /// Whether a node may still answer.
+    /// Whether a node is up or suspect.
     pub(crate) fn is_not_down(&self, node: NodeId) -> bool {
         node == self.me || self.liveness.is_not_down(node)
     }

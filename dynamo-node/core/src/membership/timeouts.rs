@@ -5,20 +5,20 @@
 
 use crate::config::Config;
 
-/// What one link usually does, in microseconds; `None` until an answer was timed.
+/// A link's smoothed round-trip time and mean deviation, in microseconds. `None` until the first sample.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Timeouts {
     usual: Option<(u64, u64)>,
 }
 
-/// How much of a link's own unevenness is allowed for, in mean deviations.
+/// The allowance for jitter, in mean deviations.
 const DEVIATIONS: u64 = 8;
 
-/// How far above the configured time a slow link may stretch it.
+/// The maximum timeout, as a multiple of the configured one.
 const STRETCH_MAX: u64 = 4;
 
 impl Timeouts {
-    /// A probe was answered.
+    /// Records the round-trip time of a probe.
     pub(crate) fn answered_after(&mut self, after_us: u64) {
         self.usual = Some(match self.usual {
             None => (after_us, after_us / 2),
@@ -29,7 +29,7 @@ impl Timeouts {
         });
     }
 
-    /// After how long a silence the node is suspected, in milliseconds: the configured time, stretched on slow links.
+    /// How long the peer may be silent before it is suspect: the configured time, extended on slow links.
     pub(crate) fn suspect_after_ms(&self, config: &Config) -> u64 {
         let (mean_us, deviation_us) = self.usual.unwrap_or_default();
         let usual_ms = (mean_us + DEVIATIONS * deviation_us) / 1_000;

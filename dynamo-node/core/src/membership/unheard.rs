@@ -16,31 +16,30 @@ use crate::message::{Body, Compare};
 use crate::state::ClusterState;
 use crate::time::Instant;
 
-/// So many partitions are asked about in one message.
+/// The maximum number of partitions per request.
 const PARTITIONS_MAX: usize = 1_024;
 
-/// What is still to be learnt.
+/// The partitions whose purge epoch is unknown, and the requests in flight.
 #[derive(Debug, Default)]
 pub(crate) struct Unheard {
     partitions: BTreeSet<PartitionId>,
     asked: BTreeMap<OpId, Vec<PartitionId>>,
     asked_at: Option<Instant>,
-    /// How often was asked: each time another owner is.
+    /// Rotates the owner that each retry asks.
     rounds: usize,
 }
 
 impl Unheard {
-    /// This node has heard of no partition.
+    /// Marks every partition's epoch as unknown.
     pub(crate) fn begin(&mut self, state: &ClusterState) {
         *self = Self { partitions: state.partitions.iter().collect(), ..Self::default() };
     }
 
-    /// Whether nothing was heard of a partition yet.
     pub(crate) fn contains(&self, partition: PartitionId) -> bool {
         self.partitions.contains(&partition)
     }
 
-    /// Asks owners that are up, and again after a while.
+    /// Sends or resends the requests to live owners.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>, state: &ClusterState, liveness: &LivenessTable) {
         let now = cx.now.monotonic;
         let is_time = self.deadline(cx.config.retry_after_ms).is_none_or(|deadline| now >= deadline);
@@ -68,16 +67,16 @@ impl Unheard {
         }
     }
 
-    /// When it is next time to ask.
+    /// When the requests are next resent.
     pub(crate) fn deadline(&self, retry_after_ms: u64) -> Option<Instant> {
         self.asked_at.filter(|_| !self.partitions.is_empty()).map(|asked_at| asked_at.plus_ms(retry_after_ms))
     }
 
-    /// An owner says where it stands: the partitions in which this node has to follow it, and to which epoch. `None`: it was not
-    /// asked by this module.
+    /// Handles an owner's response, and returns the purge epochs to adopt. `None` if the message does not
+    /// answer one of this module's requests.
     pub(crate) fn hear(&mut self, said: &Compare) -> Option<Vec<(PartitionId, u64)>> {
         let partitions = self.asked.remove(&said.op()?)?;
-        // What an owner says that lost data may be as old as its copy.
+        // An owner that lost data may have stale epochs.
         let Compare::Differ { lacks_data: false, absent, epochs, .. } = said else { return Some(Vec::new()) };
         let is_told = |partition: &PartitionId| partitions.contains(partition) && !absent.contains(partition);
         partitions.iter().filter(|partition| is_told(partition)).for_each(|partition| {

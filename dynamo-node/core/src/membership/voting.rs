@@ -19,9 +19,9 @@ pub(crate) struct Voting {
     checks: BTreeMap<NodeId, Option<u64>>,
     /// Partitions in which votes may be lost, with each owner's metadata version before the last repair from it.
     abstaining: BTreeMap<PartitionId, BTreeMap<NodeId, u64>>,
-    /// Those of them in which a completed transfer is enough.
+    /// The abstaining partitions that need only a completed transfer.
     awaiting_transfer: BTreeSet<PartitionId>,
-    /// Those of them that may be done.
+    /// The abstaining partitions to re-evaluate.
     changed: BTreeSet<PartitionId>,
     losses: u64,
 }
@@ -35,7 +35,7 @@ impl Voting {
         }
     }
 
-    /// A member has compared this incarnation with the last that it knew.
+    /// Records that a member has checked this incarnation against the last one that it knew.
     pub(crate) fn checked_by(&mut self, member: NodeId, version: u64) {
         if let Some(check @ None) = self.checks.get_mut(&member) {
             *check = Some(version);
@@ -50,13 +50,13 @@ impl Voting {
         self.losses += 1;
     }
 
-    /// What was lost are leftovers in a partition that this node is only receiving. Its transfer can complete only after
-    /// their quarantine, and brings the votes back as it does for a wiped joiner.
+    /// Records that the loss affected only leftovers in a partition that this node is still receiving. The
+    /// transfer completes only after their quarantine, and restores the votes as it does for a wiped joiner.
     pub(super) fn await_transfer(&mut self, partition: PartitionId) {
         self.awaiting_transfer.insert(partition);
     }
 
-    /// A partition that this node has received is handed over to it.
+    /// Called when a fully transferred partition is handed over to this node.
     pub(super) fn transferred(&mut self, partition: PartitionId) {
         if self.awaiting_transfer.contains(&partition) {
             self.resume(partition);
@@ -138,7 +138,7 @@ impl Voting {
         }
     }
 
-    /// A partition has caught up.
+    /// Schedules re-evaluation of a partition that has caught up.
     pub(super) fn caught_up(&mut self, partition: PartitionId) {
         self.changed.extend(self.lacks_votes_in(partition).then_some(partition));
     }

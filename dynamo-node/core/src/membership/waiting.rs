@@ -10,20 +10,20 @@ use shared::id::NodeId;
 use crate::message::Newcomer;
 use crate::time::Instant;
 
-/// After how long a silence a waiting node is not spoken of any more, in milliseconds: some rounds of gossip.
+/// An entry expires after this long without contact, which is several gossip rounds.
 const FORGOTTEN_AFTER_MS: u64 = 15_000;
 
-/// Most waiting nodes that are remembered: their names travel with every digest.
+/// Bounded because every gossip digest carries the list.
 const WAITING_MAX: usize = 256;
 
-/// Who waits, and when it last knocked, here or elsewhere.
+/// The waiting nodes, and when any member last saw each.
 #[derive(Debug, Default)]
 pub(crate) struct WaitingNodes {
     nodes: BTreeMap<NodeId, (Newcomer, Instant)>,
 }
 
 impl WaitingNodes {
-    /// A waiting node has knocked so long ago.
+    /// Records that a waiting node was seen `ago_ms` ago.
     pub(crate) fn heard_of(&mut self, node: NodeId, newcomer: Newcomer, ago_ms: u64, now: Instant) {
         let at = Instant(now.0.saturating_sub(ago_ms.saturating_mul(1_000)));
         self.forget_old(now);
@@ -35,12 +35,11 @@ impl WaitingNodes {
         }
     }
 
-    /// Who has become a member, or never will, waits no more.
     pub(crate) fn retain(&mut self, waits: impl Fn(NodeId) -> bool) {
         self.nodes.retain(|&node, _| waits(node));
     }
 
-    /// Who waits, and how long ago it knocked, in milliseconds.
+    /// The unexpired entries, each with the milliseconds since it was seen.
     pub(crate) fn iter(&self, now: Instant) -> impl Iterator<Item = (NodeId, &Newcomer, u64)> {
         let ago = move |at: Instant| now.since_ms(at);
         let all = self.nodes.iter().map(move |(&node, (newcomer, at))| (node, newcomer, ago(*at)));

@@ -14,17 +14,13 @@ use crate::store::ScanEntry;
 pub struct ScanRead {
     /// The coordinator's operation.
     pub op: OpId,
-    /// Which rows.
     pub filter: ScanFilter,
-    /// How much of each.
     pub detail: ScanDetail,
-    /// The first token.
     pub first: Token,
-    /// The last token, included.
+    /// Inclusive.
     pub last: Token,
-    /// What to read.
     pub source: ScanSource,
-    /// The read may stop after so many live keys, or after so many hints of any kind.
+    /// The read may stop after this many live keys, or this many hints of any kind.
     pub limit: u32,
 }
 
@@ -48,7 +44,7 @@ impl ScanFilter {
 pub enum ScanDetail {
     /// Records with every value emptied.
     Keys,
-    /// The same, in batches as short as those of the owner that sends the values.
+    /// Like `Keys`, in batches as short as those of the owner that sends the values.
     Versions,
     /// Whole records.
     Values,
@@ -89,11 +85,10 @@ pub struct ScanBatch {
 /// Decides whether an owner's answer counts in one partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicaStatus {
-    /// The partition.
     pub partition: PartitionId,
-    /// The worst standing during the read (rule P7).
+    /// The replica's worst status during the read (rule P7).
     pub standing: Standing,
-    /// The reap epoch before the read (rule P9).
+    /// The purge epoch before the read (rule P9).
     pub stamped: u64,
     /// The Merkle root, if it was requested.
     pub root: Option<u128>,

@@ -11,9 +11,7 @@ use crate::store::{PageRead, RecordPage};
 pub struct StreamRequest {
     /// The receiver's operation.
     pub op: OpId,
-    /// The partition that the spans lie in.
     pub partition: PartitionId,
-    /// What to read.
     pub read: PageRead,
 }
 
@@ -22,8 +20,7 @@ pub struct StreamRequest {
 pub struct StreamReply {
     /// The receiver's operation.
     pub op: OpId,
-    /// What was read.
     pub page: RecordPage,
-    /// Whether the source lacks data itself. It may have lost some since the comparison began.
+    /// Whether the source lacks data itself. It may have lost some since the exchange began.
     pub lacks_data: bool,
 }

@@ -9,7 +9,7 @@ use crate::row::Row;
 /// A step in handing a partition from one coordinator to the next.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Turn {
-    /// Asks for the right to coordinate a partition's writes. Wants [`Turn::Grant`].
+    /// Requests the right to coordinate a partition's writes. Answered by [`Turn::Grant`].
     Claim {
         /// A token of the partition.
         token: Token,
@@ -25,9 +25,7 @@ pub enum Turn {
     },
     /// The sender has run the second round of a put whose first round ran elsewhere.
     Completed {
-        /// The key.
         row: Row,
-        /// The request.
         put: RequestId,
     },
 }

@@ -17,7 +17,6 @@ pub struct VoteRequest {
     pub op: OpId,
     /// Which of that operation's phases.
     pub serial: u64,
-    /// The key.
     pub row: Row,
     /// The placement version of its partition (rule P14).
     pub epoch: u64,
@@ -25,18 +24,17 @@ pub struct VoteRequest {
     pub stamped: u64,
     /// The hash of the proposer's record. An equal one is not sent back.
     pub known: Option<RecordHash>,
-    /// What is asked.
     pub question: Question,
 }
 
 /// What a [`VoteRequest`] asks.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Question {
-    /// Can you propose for this key?
+    /// Checks whether the receiver can propose for this key.
     Probe,
-    /// What is your record?
+    /// Reads the acceptor's record.
     Read,
-    /// Store this.
+    /// Stores a prepare, accept or commit.
     Vote(Motion),
 }
 
@@ -47,7 +45,6 @@ pub struct VoteReply {
     pub op: OpId,
     /// As in the request.
     pub serial: u64,
-    /// The response.
     pub vote: KeyVote,
     /// The acceptor's cluster time.
     pub wall: Timestamp,

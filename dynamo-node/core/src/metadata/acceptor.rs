@@ -10,7 +10,7 @@ use crate::pending::AfterSync;
 use crate::state::Edition;
 use crate::state::consensus::{Answer, Ballot, Base, Consensus, Vote};
 
-/// Takes a proposer's question. `base`: the version that is in force here.
+/// Handles a prepare or accept. `base` is this node's current version.
 pub(crate) fn hear(
     cx: &mut Context<'_>,
     durable_state: &mut DurableState,
@@ -60,7 +60,7 @@ pub(crate) fn promised(durable_state: &DurableState, base: Base) -> Option<Ballo
     (vote.base == base).then_some(vote.promised)
 }
 
-/// The newest version that this node knows of, including one on its way to the disk.
+/// The newest version that this node knows of, including one that is not yet synced.
 pub(crate) fn known_version(durable_state: &DurableState, base: Base) -> KnownVersion {
     let kept = durable_state.submitted();
     let decided = kept.map_or(base.edition.version, |kept| kept.declared.state.version);
@@ -72,7 +72,8 @@ fn edition(base: Option<Base>) -> Option<Edition> {
     base.map(|base| base.edition)
 }
 
-/// The vote on this base; `None`: the base is not what this node has, or what it is about to have.
+/// This node's vote on the successor of `asked`. The outer `None` means that `asked` is not both the current
+/// and the last submitted version.
 #[expect(clippy::option_option, reason = "no such base, and no vote on it yet, are two things")]
 fn current(durable_state: &DurableState, base: Option<Base>, asked: Base) -> Option<Option<Vote>> {
     let kept = durable_state.submitted()?;

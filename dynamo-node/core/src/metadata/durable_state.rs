@@ -11,24 +11,25 @@ use crate::pending::{AfterSync, Origin, Pending};
 use crate::state::Declared;
 use crate::store::StoreOp;
 
-/// The row as it was last given to the store; `None`: none yet.
+/// The node state as last submitted to the store, if any.
 #[derive(Debug, Default)]
 pub(crate) struct DurableState {
     submitted: Option<Kept>,
 }
 
 impl DurableState {
-    /// Begins with what the store kept.
     pub(crate) fn new(kept: Option<Kept>) -> Self {
         Self { submitted: kept }
     }
 
-    /// What was submitted last. Who was dismissed waits again, as if it had never belonged.
+    /// The last submitted state. `None` for a dismissed joiner, which behaves as if it had never been a
+    /// member.
     pub(crate) fn submitted(&self) -> Option<&Kept> {
         self.submitted.as_ref().filter(|kept| !matches!(kept.farewell, Some(Farewell::Dismissed { .. })))
     }
 
-    /// Below which version nobody is believed: who was dismissed may meet others who have not heard of it.
+    /// The version that dismissed this node. Metadata up to it is ignored, since stale peers may still list
+    /// the node as a member.
     pub(crate) fn dismissed_at(&self) -> Option<u64> {
         match self.submitted.as_ref()?.farewell? {
             Farewell::Dismissed { version } => Some(version),
@@ -36,7 +37,7 @@ impl DurableState {
         }
     }
 
-    /// Gives a metadata version to the store. Votes on versions before it are of no more use.
+    /// Persists a new metadata version, and discards the vote on the previous one.
     pub(crate) fn adopt(
         &mut self,
         cx: &mut Context<'_>,
@@ -47,7 +48,7 @@ impl DurableState {
         let boot = self.submitted.as_ref().map_or(cx.boot, |kept| kept.boot.max(cx.boot));
         let memory = match (self.submitted(), origin) {
             (Some(kept), _) => kept.memory,
-            // A node that has nothing is new, or was wiped; it cannot tell.
+            // An empty node cannot tell whether it is new or was wiped.
             (None, Origin::Decided) => Some(cx.entropy.draw_u64()),
             (None, Origin::Initiator | Origin::Bootstrapped { .. }) => None,
         };
@@ -59,7 +60,7 @@ impl DurableState {
         self.submit(cx, kept, AfterSync::Adopt { declared, origin });
     }
 
-    /// Gives a change of the row to the store. Without a metadata version there is no row, and nothing to change.
+    /// Modifies and persists the state. Does nothing before the first metadata version.
     pub(crate) fn change(&mut self, cx: &mut Context<'_>, change: impl FnOnce(&mut Kept), step: AfterSync) {
         if let Some(mut kept) = self.submitted.clone() {
             change(&mut kept);

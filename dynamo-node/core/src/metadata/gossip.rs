@@ -20,24 +20,25 @@ use crate::state::{ClusterState, Declared, Edition};
 use crate::time::Instant;
 use crate::version::directory::ActorDirectory;
 
-/// How often one node is asked for what it knows because it seems to know more, at most, in milliseconds. What it has sent may
-/// have to reach the disk before it counts here, so that without a limit two nodes would ask each other as fast as the link goes,
-/// and a link that doubles messages would make an avalanche of them.
+/// The minimum interval between requests to a peer that appears to know more.
+///
+/// Received metadata counts only once it is synced. Without a limit, two nodes would meanwhile exchange
+/// digests at link speed, and duplicated messages would multiply.
 const ASK_AGAIN_MS: u64 = 200;
 
-/// The rounds.
+/// The gossip timer and rate limits.
 #[derive(Debug, Default)]
 pub(crate) struct Gossip {
     last_round: Option<Instant>,
-    /// Who was asked for a newer state, and when.
+    /// When each peer was last asked for newer metadata.
     asked: BTreeMap<NodeId, Instant>,
-    /// Nobody else is asked for it before then.
+    /// The earliest time to ask any peer for newer metadata.
     ask_from: Instant,
-    /// Whose digest was answered with one, and when.
+    /// When each peer's digest was last answered with a digest.
     asked_back: BTreeMap<NodeId, Instant>,
 }
 
-/// What another node's state is to ours.
+/// How a peer's metadata relates to this node's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Stand {
     Same,
@@ -46,7 +47,7 @@ pub(crate) enum Stand {
     Forked,
 }
 
-/// What this node knows, as far as gossip speaks of it.
+/// The local state that gossip spreads.
 #[derive(Clone, Copy)]
 pub(crate) struct Known<'a> {
     pub(crate) declared: Option<(&'a Arc<Declared>, Base)>,
@@ -54,8 +55,8 @@ pub(crate) struct Known<'a> {
 }
 
 impl Gossip {
-    /// A round, if it is time: one member at random is told what is known here. A node without a state tells everybody it
-    /// is linked to: it knows no members.
+    /// Sends a digest to a random member if a round is due. A node without metadata knows no members, and
+    /// sends it to every connected peer.
     pub(crate) fn tick(
         &mut self,
         cx: &mut Context<'_>,
@@ -79,7 +80,7 @@ impl Gossip {
         };
         let me = cx.me.node;
         let state = &declared.state;
-        // A seed that is unknown here may know that this node, and all that it knows, have left.
+        // Include unknown seeds: this node and all the members that it knows may have left the cluster.
         let unknown =
             linked.filter(|node| !state.members.contains_key(node) && !state.left.contains_key(node));
         let others: Vec<NodeId> =
@@ -90,12 +91,12 @@ impl Gossip {
         }
     }
 
-    /// A new link stands: the next round is due now.
+    /// Makes the next round due immediately.
     pub(crate) fn hurry(&mut self) {
         self.last_round = None;
     }
 
-    /// A link stands to a member that may not know where this node is: it is told at once.
+    /// Sends a digest to a newly connected peer if this node's address differs from the metadata.
     pub(crate) fn greet(cx: &mut Context<'_>, known: Known<'_>, members: &Members, node: NodeId) {
         let own = known.declared.and_then(|(declared, _)| declared.state.members.get(&cx.me.node));
         if own.is_some_and(|own| own.address != cx.me.address) {
@@ -108,7 +109,7 @@ impl Gossip {
         self.last_round.map(|last| last.plus_ms(interval_ms))
     }
 
-    /// A node has a version that is not known here: it is asked at once, and not too often.
+    /// Requests a peer's metadata if its version is unknown to this node. Rate limited.
     pub(crate) fn catch_up(
         &mut self,
         cx: &mut Context<'_>,
@@ -122,7 +123,7 @@ impl Gossip {
             ours == theirs || (ours.lineage == theirs.lineage && ours.version > theirs.version)
         });
         let now = cx.now.monotonic;
-        // Everybody who is asked sends the whole state.
+        // Limit requests across all peers, since each responds with the whole metadata.
         if !is_known && now >= self.ask_from && is_time(&mut self.asked, peer, now) {
             self.ask_from =
                 now.plus_ms(known.declared.map_or(0, |(declared, _)| declared.state.pause_ms() / 4));
@@ -130,7 +131,7 @@ impl Gossip {
         }
     }
 
-    /// Another node says what it knows: it is sent what it lacks, and asked for what is lacking here.
+    /// Handles a digest: sends what the peer lacks, and requests what this node lacks.
     pub(crate) fn hear_digest(
         &mut self,
         cx: &mut Context<'_>,
@@ -145,7 +146,8 @@ impl Gossip {
         note_newcomers(cx, from, theirs, known, members);
         if let Some((declared, _)) = known.declared {
             if !waited && waits(members) {
-                // Who sees it waiting here may ask any other member to let it in.
+                // Announce the waiting node now. An administrator who sees it here may stage its join on any
+                // member.
                 let me = cx.me.node;
                 for &member in declared.state.members.keys().filter(|&&member| member != me) {
                     send_digest(cx, member, known, members, false);
@@ -153,7 +155,7 @@ impl Gossip {
             }
             let Members { addresses, liveness, .. } = members;
             addresses.hear(cx, &declared.state, (from, liveness.boot_of(from)), theirs.sender.address);
-            // Who lacks a version may have missed where they went next.
+            // A peer with older metadata may report outdated addresses.
             if theirs.state.is_some_and(|base| base.edition.version >= declared.state.version) {
                 addresses.hear_of(cx, &declared.state, &theirs.moved, |node| liveness.is_up(node));
             }
@@ -165,7 +167,7 @@ impl Gossip {
     }
 }
 
-/// Whether a node may be asked again; if so, that is noted.
+/// Checks the rate limit for a peer, and records the request if it is allowed.
 fn is_time(asked: &mut BTreeMap<NodeId, Instant>, peer: NodeId, now: Instant) -> bool {
     if asked.get(&peer).is_some_and(|asked| now < asked.plus_ms(ASK_AGAIN_MS)) {
         return false;
@@ -174,7 +176,7 @@ fn is_time(asked: &mut BTreeMap<NodeId, Instant>, peer: NodeId, now: Instant) ->
     true
 }
 
-/// Sends a node what it lacks by its own digest, and says whether it is to be asked for what is lacking here.
+/// Sends a peer what its digest lacks. Returns whether to send it this node's digest too.
 fn answer_digest(cx: &mut Context<'_>, from: NodeId, theirs: &Digest, known: Known<'_>) -> bool {
     let Some((declared, _)) = known.declared else {
         cx.effects.push(Effect::Introduce(from, theirs.sender.address));
@@ -189,7 +191,7 @@ fn answer_digest(cx: &mut Context<'_>, from: NodeId, theirs: &Digest, known: Kno
             cx.send(from, farewell(&declared.state, from));
             return false;
         }
-        // It may know why it is a member and this node does not.
+        // The peer may be a member in a newer version.
         return theirs.state.is_some() && stand == Stand::TheirsIsNewer;
     }
     if stand == Stand::Forked {
@@ -207,7 +209,7 @@ fn answer_digest(cx: &mut Context<'_>, from: NodeId, theirs: &Digest, known: Kno
                 .map(|&(node, _)| (node, known.actors.of(node)))
                 .collect();
             let is_behind = theirs.iter().any(|&(node, count)| count > count_of(&ours, node));
-            // Answering with our digest would only be answered in kind where the delta says enough.
+            // If a delta is sent, a digest would only trigger another digest.
             let wants = is_behind && lacking.is_empty();
             (lacking, wants)
         }
@@ -218,18 +220,18 @@ fn answer_digest(cx: &mut Context<'_>, from: NodeId, theirs: &Digest, known: Kno
     stand == Stand::TheirsIsNewer || wants_counts
 }
 
-/// What a node is told that is no member by this state.
+/// The eviction notice for a node that is not a member in `state`.
 pub(crate) fn farewell(state: &ClusterState, node: NodeId) -> Body {
     Body::Farewell { version: state.version, for_good: state.left.contains_key(&node) }
 }
 
-/// A version that was decided, if it is to be adopted here.
+/// Returns `newer` if it supersedes the local metadata and lists this node as a member.
 pub(crate) fn newer_in(
     me: &Me,
     newer: Arc<Declared>,
     declared: Option<&Arc<Declared>>,
 ) -> Option<Arc<Declared>> {
-    // A hash costs as much as the state is long, and tells only two of one version apart, of which neither is newer.
+    // Skip the expensive hash. It only distinguishes forks at the same version, of which neither is newer.
     let unhashed = |declared: &Declared| Base { edition: declared.state.edition(), hash: 0 };
     let (theirs, declared) = (unhashed(&newer), declared.map(|declared| (declared, unhashed(declared))));
     let belongs = newer.state.cluster == me.cluster && newer.state.members.contains_key(&me.node);
@@ -237,7 +239,7 @@ pub(crate) fn newer_in(
     (belongs && stand == Stand::TheirsIsNewer).then_some(newer)
 }
 
-/// What is told of this node by its own description.
+/// This node's description for gossip.
 pub(crate) fn newcomer(cx: &Context<'_>, members: &Members) -> Newcomer {
     Newcomer {
         name: cx.me.name.clone(),
@@ -302,7 +304,8 @@ fn send_digest(cx: &mut Context<'_>, to: NodeId, known: Known<'_>, members: &Mem
     cx.send(to, Body::Digest(Box::new(digest)));
 }
 
-/// A line that says where it branched off ours is newer than what came before the branch; nothing else is comparable.
+/// Compares metadata versions. Across lineages, a branch is newer than the versions up to its branch point,
+/// and anything else is a fork.
 pub(crate) fn compare(
     ours: Option<(&Arc<Declared>, Base)>,
     theirs: Option<Base>,

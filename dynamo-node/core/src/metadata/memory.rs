@@ -3,15 +3,15 @@
 //! A wiped, truncated or restored voter could vote twice. Suppose A and C decide a version without B. If C is
 //! then wiped, it could decide a different one with B.
 //!
-//! So a node that may have lost votes draws a new *memory*, a random 64-bit id. Its responses are marked
-//! *forgetful* until a metadata version records that id; it cannot have voted on any later version. The node
+//! So a node that may have lost votes draws a new random *storage id*. Its responses carry the `forgetful`
+//! flag until a metadata version records that id; it cannot have voted on any later version. The node
 //! proposes that version itself. The rebalance coordinator does so for joiners, which cannot tell being new
 //! from being wiped.
 //!
-//! A proposer needs a majority of all voters, not counting forgetful ones. Any two such quorums share a node
-//! that remembers its earlier vote.
+//! A proposer needs a majority of all voters, not counting flagged responses. Any two such quorums share a
+//! node that still has its earlier vote.
 //!
-//! A proposer also proceeds when every voter has responded. Otherwise a cluster with a forgetful majority
+//! A proposer also proceeds when every voter has responded. Otherwise a cluster whose majority lost its votes
 //! could never decide anything again. An earlier decision is then missed only if a whole majority lost it at
 //! once and no voter has adopted it.
 
@@ -28,46 +28,45 @@ use crate::state::consensus::Base;
 use crate::time::Instant;
 use crate::view::View;
 
-/// How long the naming of a memory that found no majority rests, in milliseconds: until then somebody may be back.
+/// The retry delay after a registration found no majority, which gives voters time to return.
 const AGAIN_MS: u64 = 30_000;
 
-/// How long it rests when another version was decided instead, in milliseconds: the rebalance coordinator may name it.
+/// The retry delay after another version was decided. The rebalance coordinator may record the id meanwhile.
 const AFTER_ANOTHER_MS: u64 = 1_000;
 
-/// Who votes on the next version.
+/// The voters on the next version.
 #[derive(Debug)]
 pub(crate) struct Electorate {
     pub(crate) voters: BTreeSet<NodeId>,
-    /// How many of those who remember have to agree.
+    /// The number of intact voters that must agree.
     pub(crate) needed: usize,
 }
 
 impl Electorate {
-    /// The voters of a version.
     pub(crate) fn of(state: &ClusterState) -> Self {
         Self { voters: state.voters().collect(), needed: state.majority() }
     }
 
-    /// Whether so many have answered that a proposal can go on; each says whether it is forgetful.
+    /// Whether these responses form a quorum. Each item is true if that voter may have lost votes.
     pub(crate) fn is_enough(&self, answers: impl Iterator<Item = bool>) -> bool {
         let (forgetful, remembering): (Vec<bool>, Vec<bool>) = answers.partition(|&forgetful| forgetful);
         remembering.len() >= self.needed || forgetful.len() + remembering.len() >= self.voters.len()
     }
 }
 
-/// Whether a node may have lost votes on the version that it keeps.
+/// Whether this node may have lost votes on the successor of its stored version.
 pub(crate) fn is_lost(kept: &Kept, me: NodeId) -> bool {
     kept.declared.state.memories.get(&me) != kept.memory.as_ref()
 }
 
-/// What a node does to have its votes counted again.
+/// Registers this node's storage id in the metadata, so that its votes count again.
 #[derive(Debug, Default)]
 pub(crate) struct Naming {
     tried: Option<(Base, Instant)>,
 }
 
 impl Naming {
-    /// Drafts the version that names this node's memory, if its votes do not count and it is time to try.
+    /// Drafts the version that records this node's storage id, if that is needed and an attempt is due.
     pub(crate) fn tick(
         &mut self,
         cx: &mut Context<'_>,
@@ -76,7 +75,7 @@ impl Naming {
     ) -> Option<ClusterState> {
         let (me, state, now) = (cx.me.node, view.state(), cx.now.monotonic);
         let kept = durable_state.submitted()?;
-        // What is on its way to the disk is voted on when it is there.
+        // Wait until the last submitted version is synced.
         let is_in_force = kept.declared.state.edition() == state.edition();
         if !is_in_force || !is_lost(kept, me) || !state.voters().any(|voter| voter == me) {
             return None;
@@ -93,7 +92,8 @@ impl Naming {
     }
 }
 
-/// Votes may be lost: those that are given from now on do not count before a version names the new memory.
+/// Draws a new storage id after a possible loss of votes. Further votes do not count until a version records
+/// it.
 pub(crate) fn renew(cx: &mut Context<'_>, durable_state: &mut DurableState) -> u64 {
     let memory = cx.entropy.draw_u64();
     durable_state.change(cx, |kept| kept.memory = Some(memory), AfterSync::Nothing);
@@ -109,7 +109,6 @@ mod tests {
         Electorate { needed: voters.len() / 2 + 1, voters }
     }
 
-    /// Answers of so many who remember, and of so many who do not.
     fn is_enough(voters: u64, remembering: usize, forgetful: usize) -> bool {
         let answers = std::iter::repeat_n(false, remembering).chain(std::iter::repeat_n(true, forgetful));
         electorate(voters).is_enough(answers)
@@ -130,8 +129,8 @@ mod tests {
         assert!(!is_enough(2, 1, 0) && !is_enough(2, 0, 1));
     }
 
-    /// Two sets, each enough when it answered, have somebody in common who remembers: whoever forgot between the two is forgetful in
-    /// the second, in whichever order the two reached it.
+    /// A voter that lost its votes between two quorums is flagged in the later one, so it cannot be their
+    /// only shared member.
     #[test]
     fn any_two_majorities_share_one_who_remembers() {
         for voters in 1..=5_u32 {
@@ -149,7 +148,7 @@ mod tests {
         }
     }
 
-    /// Who has answered, and whether they were forgetful.
+    /// For each voter, whether it has lost votes, or `None` if it did not respond.
     #[derive(Debug)]
     struct Set(Vec<Option<bool>>);
 

@@ -15,30 +15,31 @@ use crate::state::ClusterState;
 use crate::state::consensus::{Answer, Ballot, Base, Consensus};
 use crate::time::Instant;
 
-/// After how long what was not answered is said again, in milliseconds. A state is said again after twice as long each time, up to this: that
-/// of a large ring takes its time to be stored, and copies must not come faster than they can be looked at.
+/// The bounds of the resend interval. It doubles in the accept phase: a large ring is slow to store, and
+/// copies must not arrive faster than acceptors can process them.
 const AGAIN_MS: u64 = 300;
 const AGAIN_MS_MAX: u64 = 2_400;
 
-/// How long a proposal is tried for, in milliseconds: an administrator waits for it.
+/// Kept short because an administrator is waiting for the result.
 const TIMEOUT_MS: u64 = 8_000;
 
-/// How long an outbid proposer waits at least, and at most, before it tries again, in milliseconds. Drawn anew each time, so
-/// that two proposers do not outbid each other for ever.
+/// The minimum delay and random spread before a preempted proposer retries. The jitter prevents livelock
+/// between two proposers.
 const BACKOFF_MS: (u64, usize) = (20, 150);
 
-/// What came of a proposal.
+/// The outcome of a proposal.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Verdict {
-    /// This version is decided. `is_own`: it is the one that was wanted.
+    /// A version was decided. `is_own` is false if it was another proposer's value.
     Decided { state: Arc<ClusterState>, is_own: bool },
-    /// Another version is in force by now.
+    /// A newer version exists already.
     Overtaken,
-    /// Too few voters have answered; nothing is known to be decided. These were silent, and these do not count.
+    /// The proposal timed out, with nothing known to be decided. Lists the voters that did not respond or did
+    /// not count.
     NoMajority { silent: Vec<NodeId>, forgetful: Vec<NodeId>, needed: usize, voters: usize },
 }
 
-/// A proposal under way.
+/// A proposal in progress.
 #[derive(Debug)]
 pub(crate) struct Proposer {
     op: OpId,
@@ -54,15 +55,14 @@ pub(crate) struct Proposer {
 
 #[derive(Debug)]
 enum ProposerState {
-    /// Promises, with what each had accepted.
+    /// Phase 1: collecting promises.
     Preparing { promises: BTreeMap<NodeId, Promise> },
-    /// Votes for this version, and whether who gave them is forgetful.
+    /// Phase 2: collecting acceptances, each with whether its voter may have lost votes.
     Accepting { state: Arc<ClusterState>, accepted: BTreeMap<NodeId, bool> },
-    /// Outbid; begun again at the next waking.
+    /// Preempted, and waiting to retry with a higher ballot.
     BackingOff,
 }
 
-/// What one voter has promised.
 #[derive(Debug)]
 struct Promise {
     accepted: Option<(Ballot, Arc<ClusterState>)>,
@@ -70,7 +70,7 @@ struct Promise {
 }
 
 impl Proposer {
-    /// Begins. `above`: the highest ballot that this node knows of.
+    /// Starts phase 1. `above` is the highest ballot that this node knows of.
     pub(crate) fn begin(
         cx: &mut Context<'_>,
         base: Base,
@@ -100,7 +100,7 @@ impl Proposer {
         self.again_at.min(self.until)
     }
 
-    /// An acceptor has answered.
+    /// Handles an acceptor's response.
     pub(crate) fn hear(&mut self, cx: &mut Context<'_>, from: NodeId, answer: Answer) -> Option<Verdict> {
         if !self.electorate.voters.contains(&from) {
             return None;
@@ -133,7 +133,7 @@ impl Proposer {
         }
     }
 
-    /// Says again what was not answered; gives up after a while, or when another version is in force.
+    /// Resends unanswered messages. Ends the proposal on timeout, or if the current version has changed.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>, base: Base) -> Option<Verdict> {
         let now = cx.now.monotonic;
         if base != self.base {
@@ -158,7 +158,7 @@ impl Proposer {
         None
     }
 
-    /// Whether a voter that has answered is forgetful; `None`: it has not answered.
+    /// Whether a voter may have lost votes, or `None` if it has not responded in this phase.
     fn answer_of(&self, node: NodeId) -> Option<bool> {
         match &self.stage {
             ProposerState::Preparing { promises } => promises.get(&node).map(|promise| promise.forgetful),
@@ -167,7 +167,7 @@ impl Proposer {
         }
     }
 
-    /// Under a new name, so that an answer to an earlier ballot is not taken for one to this.
+    /// Starts phase 1 under a new operation id, so that responses to earlier ballots are ignored.
     fn prepare(&mut self, cx: &mut Context<'_>, above: u64) {
         self.op = cx.ids.operation();
         self.ballot.round = above.saturating_add(1);
@@ -176,7 +176,8 @@ impl Proposer {
         self.say(cx);
     }
 
-    /// With a majority of promises: what was accepted under the highest ballot may be decided already, and is finished.
+    /// Starts phase 2 once a quorum has promised. The value accepted under the highest ballot takes
+    /// precedence, since it may already be decided.
     fn propose(&mut self, cx: &mut Context<'_>) {
         let ProposerState::Preparing { promises } = &self.stage else { return };
         if !self.electorate.is_enough(promises.values().map(|promise| promise.forgetful)) {

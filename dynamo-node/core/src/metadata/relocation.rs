@@ -10,29 +10,29 @@ use crate::state::consensus::Base;
 use crate::time::Instant;
 use crate::view::View;
 
-/// How long a member is left to say for itself where it is, before another node does it in its place, in milliseconds.
+/// How long a node waits for a moved member to record its own address before doing it instead.
 const FOR_OTHERS_MS: u64 = 2_000;
 
-/// How long it rests after a try, in milliseconds: twice as long after each further one. Two machines with one certificate would else move their
-/// member to and fro as fast as versions can be decided.
+/// The bounds of the exponential backoff between attempts. Without it, two machines with one certificate
+/// would flip their address as fast as versions can be decided.
 const AGAIN_MS: u64 = 500;
 const AGAIN_MS_MAX: u64 = 30_000;
 
-/// After so long without a try the next one counts as the first, in milliseconds.
+/// The backoff resets after this long without an attempt.
 const FORGOTTEN_AFTER_MS: u64 = 120_000;
 
-/// Who wants the same at the same moment spreads over so many milliseconds.
+/// Jitter, so that nodes do not propose the same change simultaneously.
 const SPREAD_MS: usize = 300;
 
 /// Proposes a metadata version with the changed addresses.
 #[derive(Debug, Default)]
 pub(crate) struct Relocating {
     next: Option<Next>,
-    /// The last try, and how long it rests after it.
+    /// The time of the last attempt, and the backoff after it in milliseconds.
     last: Option<(Instant, u64)>,
 }
 
-/// When it is wanted, after which version, and for whom.
+/// A scheduled proposal.
 #[derive(Debug)]
 struct Next {
     at: Instant,
@@ -41,7 +41,7 @@ struct Next {
 }
 
 impl Relocating {
-    /// Drafts the version that says where members are, if it is time to try.
+    /// Drafts the version with the changed addresses, if an attempt is due.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Option<ClusterState> {
         let (state, now) = (view.state(), cx.now.monotonic);
         let own = state.members.get(&cx.me.node)?;
@@ -74,7 +74,7 @@ impl Relocating {
 }
 
 impl ClusterState {
-    /// A member is at another address.
+    /// Updates a member's address, including its copies in a running ring change.
     fn relocate(&mut self, node: NodeId, address: SocketAddr) {
         let transition = self.transition.iter_mut();
         let others = transition.flat_map(|transition| [&mut transition.origin, &mut transition.target]);

@@ -11,7 +11,7 @@ use crate::pending::AfterSync;
 use crate::store::TokenRange;
 
 impl Node {
-    /// Goes on with comparisons: first those that an administrator wants.
+    /// Advances anti-entropy. Repairs that an administrator requested go first.
     pub(super) fn compare(&mut self, now: Now, effects: &mut Effects) {
         let Some(view) = view!(self) else { return };
         let mut cx = cx!(self, now, effects);
@@ -26,7 +26,7 @@ impl Node {
         self.anti_entropy.tick(&mut cx, view);
     }
 
-    /// Reads what was found damaged here from its other owners: that refills it.
+    /// Repairs the corrupt rows found locally, by reading them from their other owners.
     pub(super) fn refill(&mut self, now: Now, effects: &mut Effects) {
         let refills = self.repairs.refills(now, std::mem::take(&mut self.damaged));
         for refill in refills {
@@ -53,9 +53,9 @@ impl Node {
         }
     }
 
-    /// Partitions were found equal, or made so: what that is worth is for others to say.
+    /// Passes completed anti-entropy exchanges to transfers and catch-up.
     pub(super) fn compared(&mut self, now: Now, mut equal: Vec<Equal>, effects: &mut Effects) {
-        // The records that were found equal are about to be removed.
+        // An exchange does not count if its records are about to be quarantined.
         if !self.config.flaws.compares_before_quarantine {
             equal.retain(|equal| !self.reaper.is_quarantining(equal.partition));
         }
@@ -70,8 +70,8 @@ impl Node {
             return;
         }
         let Some(view) = view!(self) else { return };
-        // An old copy that was verified, or a joiner's, is no evidence of what there is. Who knows of a later version may have given
-        // the partition up in it: it is asked again when that is known here.
+        // Only current owners count for catch-up, not old copies or joiners. A peer with newer metadata may
+        // have given the partition up, so it is asked again once this node has that version.
         let is_evidence = |equal: &Equal| {
             let is_ahead = view.version_of(equal.peer) > view.state().version;
             view.state().placed(equal.partition).readers().contains(&equal.peer) && !is_ahead
@@ -93,8 +93,8 @@ impl Node {
         self.compare(now, effects);
     }
 
-    /// This node's store is too far behind others in a partition: it was brought back from a copy (rule P9). That it lacks data
-    /// has to outlive a restart before anything is touched.
+    /// Handles a purge epoch that is so far behind that the store must have been restored from a copy (rule
+    /// P9). The data loss is persisted before the quarantine starts.
     pub(super) fn behind(&mut self, now: Now, partition: PartitionId, heard: u64, effects: &mut Effects) {
         if self.reaper.behind(partition, heard) {
             let lacks_data = self.members.caught_up.quarantine(partition);
@@ -104,8 +104,8 @@ impl Node {
         }
     }
 
-    /// This node's store has lost records: in the partitions that may have held them it answers for nothing until it is refilled.
-    /// That it lacks data has to outlive a restart.
+    /// Handles records lost from the running store. The loss is persisted, and responses for the affected
+    /// partitions do not count until they are rebuilt.
     pub(super) fn lost(&mut self, now: Now, arc: TokenRange, effects: &mut Effects) {
         let Some(partitions) = self.declared.as_ref().map(|declared| declared.state.partitions) else {
             return;
@@ -141,7 +141,7 @@ impl Node {
         if is_last {
             cx.publish(Notice::Compared);
         }
-        // Nothing is waited for: whatever was noted at some time, this store is whole.
+        // Clear the persisted data loss once every partition has caught up and may vote.
         let is_noted = self.durable_state.submitted().is_some_and(|kept| kept.lacks_data);
         if is_noted && !self.members.caught_up.is_waiting() && !self.members.caught_up.voting.lacks_votes() {
             self.durable_state.change(&mut cx, |kept| kept.lacks_data = false, AfterSync::Nothing);

@@ -136,13 +136,13 @@ impl Node {
         }
     }
 
-    /// The store is done with something. Says for which module it was.
+    /// Removes a finished store operation, and returns its continuation.
     fn ended(&mut self, now: Now, ticket: Ticket) -> Option<Pending> {
         self.admission.ended(now.monotonic, ticket);
         self.pending.remove(ticket).map(|(pending, _)| pending)
     }
 
-    /// What was to be kept is kept, and may be told.
+    /// Runs the action that was waiting for the node state to be synced.
     fn kept(&mut self, now: Now, step: AfterSync, effects: &mut Effects) {
         match step {
             AfterSync::Nothing => {}

@@ -11,10 +11,11 @@ use crate::message::{Body, Founding};
 use crate::pending::{AfterSync, Origin, Pending, PendingTable};
 
 impl Node {
-    /// Starts with what was kept.
+    /// Resumes from the persisted node state.
     pub(super) fn start_with(&mut self, now: Now, kept: Kept, lost_now: bool, effects: &mut Effects) {
         if lost_now {
-            // In one change, and before any other: the store tells of the loss only until something is kept after it.
+            // Record both in the very first write, because the store reports the loss only until the node
+            // state is next written.
             let mut cx = cx!(self, now, effects);
             let memory = Some(cx.entropy.draw_u64());
             let lose = |kept: &mut Kept| (kept.lacks_data, kept.memory) = (true, memory);
@@ -39,8 +40,8 @@ impl Node {
         self.tick(now, effects);
     }
 
-    /// Whether the store lacks what it would hold under a state: it does already; or this node is a member that holds
-    /// partitions, and knows of none, so that it was wiped.
+    /// Whether to record data loss along with `newer`: either it is already known, or `newer` assigns this
+    /// node partitions that it never received, which reveals a wipe.
     pub(super) fn lacks_data_under(&self, newer: &Declared) -> bool {
         match self.durable_state.submitted() {
             None => newer.state.answered_by(self.me.node).next().is_some(),
@@ -56,7 +57,7 @@ impl Node {
         }
     }
 
-    /// A version is stored: it is in force.
+    /// Activates a metadata version once it is synced.
     pub(super) fn adopted(
         &mut self,
         now: Now,
@@ -81,7 +82,7 @@ impl Node {
         }
         self.enter(now, declared, effects);
         if is_first && let Some(view) = view!(self) {
-            // It may have been a member before, and was dismissed.
+            // A joiner that was dismissed earlier may have leftover data.
             self.transfers.search(&mut cx!(self, now, effects), view);
         }
         let mut cx = cx!(self, now, effects);
@@ -95,7 +96,7 @@ impl Node {
         self.tick(now, effects);
     }
 
-    /// A version is in force: every module goes by it.
+    /// Makes a metadata version current, and notifies every module.
     fn enter(&mut self, now: Now, declared: Arc<Declared>, effects: &mut Effects) {
         let before = self.declared.take();
         let (state, me) = (&declared.state, self.me.node);
@@ -134,10 +135,10 @@ impl Node {
         self.proposals.entered(&mut cx!(self, now, effects), base);
     }
 
-    /// This node is a member no more, and remembers that. Who left serves nothing from now on; who was dismissed waits
-    /// again, and begins anew when it is admitted.
+    /// Persists this node's removal. A node that has left stops serving. A dismissed joiner resets its state
+    /// and waits to be admitted again.
     pub(super) fn part(&mut self, now: Now, how: Farewell, effects: &mut Effects) {
-        // Versions of before that are still on their way to the disk come into force no more.
+        // Versions that are still being written must not take effect after the eviction.
         let adopts = |pending: &Pending| matches!(pending, Pending::Keep(step) if matches!(**step, AfterSync::Adopt { .. }));
         self.pending.retain(|pending| !adopts(pending));
         let mut cx = cx!(self, now, effects);
@@ -166,7 +167,8 @@ impl Node {
                 self.pending.retain(|pending| matches!(pending, Pending::Keep(_)));
                 self.shards.iter_mut().for_each(|shard| shard.pending = PendingTable::default());
                 cx!(self, now, effects).publish(Notice::Dismissed);
-                // All members learn at once that it waits: an administrator may ask any of them to let it in.
+                // Announce that this node is waiting, since an administrator may stage its join on any
+                // member.
                 self.gossip.hurry();
                 self.gossip_round(now, effects);
             }

@@ -21,7 +21,7 @@ impl Node {
         let mut cx = cx!(self, now, effects);
         let is_back = self.members.liveness.heard(from, boot, edition, &mut cx);
         self.members.liveness.drains(from, is_draining);
-        // What is on its way to the disk need not be asked for.
+        // Do not request a version that is already being written.
         let is_stored = |edition| {
             self.declared.is_some()
                 && self.durable_state.submitted().is_some_and(|kept| kept.declared.state.edition() == edition)
@@ -44,7 +44,7 @@ impl Node {
         }
     }
 
-    /// What this node has said to itself: it is a voter like the others.
+    /// Delivers the messages that this node sent to itself, for example as both proposer and acceptor.
     pub(super) fn hear_oneself(&mut self, now: Now, effects: &mut Effects) {
         while let Some(body) = self.own.pop_front() {
             self.hear_as_member(now, self.me.node, body, effects);
@@ -60,8 +60,9 @@ impl Node {
         self.count_on_from(now, digest.your_boot, effects);
     }
 
-    /// Others have heard of a later start of this node: its store was wiped, or brought back from a copy, and its count with it
-    /// (invariant M4). What it acknowledged since the copy was made is missing (rule P7).
+    /// Checks the boot number that a peer knows for this node. A higher one means that the store was wiped or
+    /// restored, and may lack acknowledged writes (rule P7). The node then continues from that number
+    /// (invariant M4).
     fn count_on_from(&mut self, now: Now, heard_of: Boot, effects: &mut Effects) {
         if heard_of <= self.boot {
             return;
@@ -100,8 +101,8 @@ impl Node {
         }
     }
 
-    /// Takes in a version that was decided, if it is newer than what is in force here and than what is on its way to the disk: versions
-    /// are adopted in order, and a vote that was given on the newest is not forgotten over an older one.
+    /// Adopts a decided version if it is newer than the last submitted one. That keeps adoptions in order,
+    /// and stops an older version from erasing a vote.
     fn learn(&mut self, now: Now, declared: Arc<Declared>, effects: &mut Effects) {
         let submitted = self.durable_state.submitted().map(|kept| &kept.declared);
         if let Some(newer) = gossip::newer_in(&self.me, declared, submitted) {
@@ -111,7 +112,7 @@ impl Node {
         }
     }
 
-    /// A member says that this node is none any more. Believed if it has a later version than ours.
+    /// Handles an eviction notice, unless this node's metadata is at least as new.
     fn hear_farewell(&mut self, now: Now, version: u64, for_good: bool, effects: &mut Effects) {
         let how = if for_good { Farewell::Left } else { Farewell::Dismissed { version } };
         let known = self.declared.as_ref().map(|declared| declared.state.version);
@@ -128,8 +129,8 @@ impl Node {
         self.bootstrap.hear(&mut cx, &mut self.durable_state, from, said, declared.as_deref());
     }
 
-    /// A member asks for its hints, and says which incarnation this start of it is. It may have been started again since: then others have
-    /// said so already.
+    /// Handles a member's request for its hint count, and records its incarnation unless a later one is
+    /// known.
     fn hear_hints_asked(&mut self, now: Now, from: NodeId, (boot, life): (Boot, u64), effects: &mut Effects) {
         if view!(self).is_none_or(|view| !view.state().members.contains_key(&from)) {
             return;
@@ -143,7 +144,7 @@ impl Node {
         self.hints.asked_by(&mut cx, from);
     }
 
-    /// What only members say to members; a node that waits for its cluster has no answer.
+    /// Routes the messages that only members exchange. They are dropped if either side is not a member.
     fn hear_as_member(&mut self, now: Now, from: NodeId, body: Body, effects: &mut Effects) {
         let is_member = |view: &View<'_>| view.state().members.contains_key(&from);
         if let (Body::Compare(said), Some(_)) = (&body, view!(self).filter(is_member))
@@ -196,7 +197,7 @@ impl Node {
         }
     }
 
-    /// Goes to the reap epochs at which others stand.
+    /// Advances the local purge epochs to those that peers report.
     fn follow(&mut self, now: Now, epochs: Vec<(PartitionId, u64)>, effects: &mut Effects) {
         let Some(view) = view!(self) else { return };
         let mut cx = cx!(self, now, effects);

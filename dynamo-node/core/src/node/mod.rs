@@ -61,16 +61,19 @@ use crate::view::View;
 
 pub use shard::Shard;
 
-/// A node that spins is told the time so often and no more, in milliseconds.
+/// The minimum tick interval while a module's deadline is stuck in the past. This prevents a busy loop.
 const SPINNING_MS: u64 = 10;
 
-/// One storage node, as a value: told what happened, it answers with what must now be done.
+/// One node of the cluster, as a deterministic state machine without I/O.
+///
+/// The runtime passes each event to [`Self::handle`], performs the resulting effects, and sends
+/// [`Input::Tick`] at [`Self::deadline`].
 #[derive(Debug)]
 pub struct Node {
     me: Me,
     boot: Boot,
     started: Instant,
-    /// When the node was last told the time, and wanted to be told it at a moment that had passed by then.
+    /// The time of the last tick, if a deadline was still overdue after it.
     spun: Option<Instant>,
     config: Config,
     ids: Ids,
@@ -93,7 +96,7 @@ pub struct Node {
     bootstrap: Bootstrap,
     proposals: Proposals,
     rebalance: Rebalance,
-    /// Empty while they are lent.
+    /// Empty between [`Self::lend_shards`] and [`Self::return_shards`].
     shards: Vec<Shard>,
     hints: Hints,
     anti_entropy: AntiEntropy,
@@ -104,7 +107,8 @@ pub struct Node {
     meter: look::meter::Meter,
 }
 
-/// Borrows, of distinct fields, the context and the view that modules are given, and what gossip speaks of.
+/// Builds a module's `Context`. This and the following are macros rather than methods, so that they borrow
+/// disjoint fields of the node.
 macro_rules! cx {
     ($node:expr, $now:expr, $effects:expr) => {
         $crate::context::Context {
@@ -145,9 +149,8 @@ macro_rules! known {
 use {cx, known, view};
 
 impl Node {
-    /// A node that starts with what its store kept. `seed` is 256 bits that the runtime drew.
-    ///
-    /// What has to be done at once is pushed to `effects`.
+    /// Starts a node from its persistent state, and pushes its initial effects. `seed` must be fresh random
+    /// bytes.
     pub fn new(
         now: Now,
         me: Me,
@@ -222,18 +225,18 @@ impl Node {
         node
     }
 
-    /// Who this node is.
+    /// This node's identity.
     pub fn me(&self) -> &Me {
         &self.me
     }
 
-    /// Where each member is to be dialled: where it says that it is, else where it is declared.
+    /// The address to dial for each member: the one that it advertises, or else the one in the metadata.
     pub fn addresses(&self) -> BTreeMap<NodeId, SocketAddr> {
         let declared = self.declared.as_ref();
         declared.map(|declared| self.members.addresses.current(&declared.state)).unwrap_or_default()
     }
 
-    /// The cluster metadata in force here; `None`: the node waits for one.
+    /// The current cluster metadata. `None` while the node is waiting to join.
     pub fn declared(&self) -> Option<&Arc<Declared>> {
         self.declared.as_ref()
     }
@@ -243,7 +246,7 @@ impl Node {
         Some(look::preview(view!(self)?, now, query))
     }
 
-    /// The wall clock that requests go by: this node's, unless most members disagree with it (rule P5).
+    /// The wall time for requests: this node's clock, unless most members disagree with it (rule P5).
     pub fn cluster_time(&self, now: Now) -> Timestamp {
         self.members.clocks.read(now)
     }
@@ -253,17 +256,17 @@ impl Node {
         self.members.farthest_ms()
     }
 
-    /// Whether this node was told that it is no member any more.
+    /// Whether this node has been permanently removed from the cluster.
     pub fn has_left(&self) -> bool {
         self.has_left
     }
 
-    /// Which start this is, by what it knows of earlier ones: its own count, or what others have heard of.
+    /// The boot number. It is raised if peers have seen a higher one.
     pub fn boot(&self) -> Boot {
         self.boot
     }
 
-    /// Whether it has lost data, and is not refilled yet (rule P7).
+    /// Whether this node has lost data and is not yet rebuilt (rule P7).
     pub fn lacks_data(&self) -> bool {
         self.members.caught_up.lacks_data()
     }
@@ -280,12 +283,12 @@ impl Node {
         self.config = config;
     }
 
-    /// How much of the time background work may have, in percent.
+    /// The share of time that background work may use, in percent.
     pub fn background_percent(&self) -> u8 {
         self.admission.throttle().percent
     }
 
-    /// When the node next wants to be told the time: always later than it was told last.
+    /// When the node needs its next [`Input::Tick`]. Always later than the last tick.
     pub fn deadline(&self) -> Option<Instant> {
         let wanted = self.wanted_deadline().map(|(wanted, _)| wanted);
         match self.spun {
@@ -294,7 +297,7 @@ impl Node {
         }
     }
 
-    /// The earliest moment at which a module wants to be told the time, and which module that is.
+    /// The earliest deadline of any module, with that module's name.
     fn wanted_deadline(&self) -> Option<(Instant, &'static str)> {
         let retry_after_ms = self.config.retry_after_ms;
         let gossip = self.gossip.deadline(self.config.gossip_interval_ms).filter(|_| !self.has_left);
@@ -323,7 +326,7 @@ impl Node {
         all.filter_map(|(deadline, module)| Some((deadline?, module))).min()
     }
 
-    /// Tells the node one thing that happened; pushes what the world must now do.
+    /// Handles one input, and pushes the actions for the runtime to `effects`.
     pub fn handle(&mut self, now: Now, input: Input, effects: &mut Effects) {
         let left = self.offer_to_shard(now, input, effects);
         if left.is_none() && !self.shards.iter().any(Shard::has_news) {
@@ -340,7 +343,7 @@ impl Node {
 
     fn route(&mut self, now: Now, input: Input, effects: &mut Effects) {
         match input {
-            // A shard never hands these back.
+            // Shards always consume client requests.
             Input::Client(..) | Input::Relay(..) | Input::Unlimited(..) => {}
             Input::Look(call, asked) => self.look(now, call, &asked, effects),
             Input::Admin(call, author, admin) => self.administer(now, call, author, admin.into(), effects),
@@ -378,7 +381,7 @@ impl Node {
         }
     }
 
-    /// Lets background work go on whose turn it is.
+    /// Releases the background reads that admission control allows.
     fn admit(&mut self, now: Now, effects: &mut Effects) {
         if let Some(declared) = &self.declared {
             self.admission.configure(declared.state.tuning.background);
@@ -386,14 +389,14 @@ impl Node {
         self.admission.admit(now.monotonic, self.longest_wait_ms(), effects);
     }
 
-    /// For how long background work may be kept from reading a page: not at all while this node's own answers do not count yet, and
-    /// never so long that it is given up.
+    /// The longest that admission control may delay a background read: zero during catch-up, and otherwise
+    /// well below the timeout that restarts the work.
     fn longest_wait_ms(&self) -> u64 {
         if self.members.caught_up.is_waiting() { 0 } else { self.config.retry_after_ms / 4 }
     }
 
-    /// A module that was told the time and still wants to be told it at a moment that has passed would keep this node busy with
-    /// nothing else. It is a defect of this program, and costs a little time now and then.
+    /// Detects a deadline that is still overdue after a tick. That is a bug and would cause a busy loop, so
+    /// it is reported and ticks are rate limited.
     fn notice_spinning(&mut self, now: Now, effects: &mut Effects) {
         let late = self.wanted_deadline().filter(|(wanted, _)| *wanted <= now.monotonic);
         if let (Some((_, module)), None) = (late, self.spun) {
@@ -403,14 +406,14 @@ impl Node {
         self.spun = late.map(|_| now.monotonic);
     }
 
-    /// What an administrator wants done by this node alone.
+    /// Handles an admin request for local repair, verification or quarantine cleanup.
     fn repair(&mut self, now: Now, call: CallId, admin: Admin, effects: &mut Effects) {
         let Some(view) = view!(self) else { return };
         self.repairs.ask(&mut cx!(self, now, effects), view, call, admin);
         self.compare(now, effects);
     }
 
-    /// This node is to leave its work to others, or to do its share again; whoever answers is told at once.
+    /// Starts or stops draining, and notifies live peers immediately.
     fn drain(&mut self, now: Now, call: CallId, drain: bool, effects: &mut Effects) {
         let since = self.members.draining_since.unwrap_or(now.monotonic);
         self.members.draining_since = drain.then_some(since);
@@ -421,7 +424,7 @@ impl Node {
         cx.reply(call, Reply::Admin(Ok(Done::Begun)));
     }
 
-    /// What an administrator wants done with the hints that are kept here.
+    /// Handles an admin request to send or drop this node's hints.
     fn hints(&mut self, now: Now, call: CallId, admin: &Admin, effects: &mut Effects) {
         let Some(view) = view!(self) else { return };
         self.hints.ask(&mut cx!(self, now, effects), view, call, admin);
@@ -474,7 +477,8 @@ impl Node {
         }
     }
 
-    /// What is wanted of consensus: an administrator's change, or the next step of a transition.
+    /// Advances metadata proposals. Admin requests go first, then ring change steps, storage id registration
+    /// and address changes.
     fn put_to_the_vote(&mut self, now: Now, effects: &mut Effects) {
         let Some(view) = view!(self) else { return };
         let mut cx = cx!(self, now, effects);
@@ -497,7 +501,7 @@ impl Node {
         }
     }
 
-    /// Goes on with what moves here.
+    /// Advances this node's partition transfers.
     fn move_partitions(&mut self, now: Now, effects: &mut Effects) {
         let Some(view) = view!(self) else { return };
         let mut cx = cx!(self, now, effects);
@@ -514,7 +518,7 @@ impl Node {
         self.anti_entropy.release(&mut cx, || transfers.may_go(now.monotonic, view.state()));
     }
 
-    /// A node is heard that was not up: it may want its hints, and it may keep some for this node.
+    /// Resumes hinted handoff in both directions, and anti-entropy, with a peer that is back up.
     fn returned(&mut self, now: Now, node: NodeId, effects: &mut Effects) {
         if view!(self).is_some() {
             let mut cx = cx!(self, now, effects);
@@ -536,7 +540,8 @@ impl Node {
     }
 }
 
-/// How far this node is with a change of the ring. It may still have to bring home hints that it keeps, and those that puts may leave.
+/// This node's progress in a ring change. Puts in flight count as undelivered hints, since they may create
+/// some.
 fn progress(transfers: &Transfers, hints: &Hints, shards: &[Shard], view: View<'_>, begun: u64) -> Progress {
     let puts = || shards.iter().map(|shard| shard.coordinator.puts_under_way() as u64).sum::<u64>();
     let left = hints.count(begun).map_or(1, |count| count + puts());

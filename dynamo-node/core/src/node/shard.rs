@@ -28,7 +28,7 @@ use crate::store::{Outcome, StoreFailure};
 use crate::time::Instant;
 use crate::view::View;
 
-/// The operations under way for some partitions.
+/// The operations in flight for a subset of the partitions.
 #[derive(Debug)]
 pub struct Shard {
     pub(super) coordinator: Coordinator,
@@ -38,16 +38,16 @@ pub struct Shard {
     report: Report,
 }
 
-/// What the node has not heard yet.
+/// A shard's updates that the node has not applied yet.
 #[derive(Debug, Default)]
 struct Report {
     is_new: bool,
     counters: Counters,
     damaged: Vec<Row>,
     handed_over: HandedOver,
-    /// When each member was last heard.
+    /// When each member was last seen.
     heard: BTreeMap<NodeId, Instant>,
-    /// How long requests took, and the store for each, in microseconds.
+    /// The latencies of requests and of their store operations, in microseconds.
     latencies: Vec<u64>,
     /// Whether a put may have left a hint that the last count missed.
     recounts_hints: bool,
@@ -64,18 +64,18 @@ impl Shard {
         }
     }
 
-    /// When it next wants an [`Input::Tick`].
+    /// When the shard needs its next [`Input::Tick`].
     pub fn deadline(&self) -> Option<Instant> {
         self.coordinator.deadline()
     }
 
-    /// Whether the node has to act on its report, and should be given a turn.
+    /// Whether the shard's report needs prompt handling by the node.
     pub fn has_news(&self) -> bool {
         !self.report.damaged.is_empty()
     }
 
-    /// Handles an input that [`Input::shard`] names this shard for, a tick, or news of merging. An input that changes more than the shard is handed back
-    /// untouched, for [`Node::handle`].
+    /// Handles a tick, or an input that [`Input::shard`] assigns to this shard. An input that needs exclusive
+    /// access to the node is returned unchanged, for [`Node::handle`].
     pub fn handle(
         &mut self,
         node: &Node,
@@ -107,7 +107,7 @@ impl Shard {
     }
 }
 
-/// A shard at work.
+/// A shard with everything that it borrows to handle one input.
 pub(super) struct Turn<'a> {
     shard: &'a mut Shard,
     node: &'a Node,
@@ -119,7 +119,7 @@ pub(super) struct Turn<'a> {
 }
 
 impl Turn<'_> {
-    /// Lets the coordinator or the replica act, and then hears what they said to this node itself.
+    /// Runs a coordinator or replica handler, then delivers the messages that it sent to this node.
     #[inline]
     pub(super) fn run(&mut self, act: impl FnOnce(&mut Coordinator, &mut Context<'_>, Option<View<'_>>)) {
         let (Shard { coordinator, pending, ids, own, report, .. }, node) = (&mut *self.shard, self.node);
@@ -178,7 +178,7 @@ impl Turn<'_> {
         });
     }
 
-    /// A member says something of a row, or to an operation of this shard.
+    /// Handles a member's request for a row, or its response to one of this shard's operations.
     pub(super) fn hear(&mut self, from: NodeId, body: Body) {
         self.run(|coordinator, cx, view| {
             if let Some(view) = view {
@@ -198,7 +198,7 @@ impl Turn<'_> {
         let is_read = matches!(outcome, Outcome::Query(_));
         let pending = if is_read { self.ended(ticket) } else { self.shard.pending.get_mut(ticket).cloned() };
         let node = self.node;
-        // A put may have left a hint here that a look came before.
+        // A put may have stored a hint after the last count.
         self.shard.report.recounts_hints |= !is_read
             && matches!(pending, Some(Pending::Coordinator(_)))
             && view!(node).is_some_and(|view| view.state().is_leaving(node.me.node));
@@ -226,7 +226,7 @@ impl Turn<'_> {
         });
     }
 
-    /// The store has failed something. Says whether anybody waited for it.
+    /// Handles a failed store operation. Returns whether it was still pending.
     pub(super) fn failed(&mut self, ticket: Ticket, failure: StoreFailure) -> bool {
         let Some(pending) = self.ended(ticket) else { return false };
         self.run(|coordinator, cx, view| match (pending, view) {
@@ -246,7 +246,7 @@ impl Turn<'_> {
         true
     }
 
-    /// The store is done with something. Says who has waited for it.
+    /// Removes a finished store operation, records its latency, and returns its continuation.
     fn ended(&mut self, ticket: Ticket) -> Option<Pending> {
         let (pending, since) = self.shard.pending.remove(ticket)?;
         self.disk_us = micros_between(since, self.now.monotonic);
@@ -261,7 +261,7 @@ impl Turn<'_> {
         Some(pending)
     }
 
-    /// Notes how long a request has taken, or the store for one.
+    /// Records a latency sample for admission control.
     fn took(&mut self, took_us: u64) {
         self.shard.report.latencies.push(took_us);
     }
@@ -284,18 +284,19 @@ fn hear(coordinator: &mut Coordinator, cx: &mut Context<'_>, view: View<'_>, fro
 }
 
 impl Node {
-    /// Takes the shards out, to be run beside each other. They have to be back before the node handles anything.
+    /// Takes the shards out so that they can run in parallel. They must be returned before the node handles
+    /// another input.
     pub fn lend_shards(&mut self) -> Vec<Shard> {
         std::mem::take(&mut self.shards)
     }
 
-    /// Takes back what [`Self::lend_shards`] gave, in the same order.
+    /// Returns the shards taken by [`Self::lend_shards`], in the same order.
     pub fn return_shards(&mut self, shards: Vec<Shard>) {
         assert_eq!(shards.len(), self.config.shards.get(), "every shard comes back");
         self.shards = shards;
     }
 
-    /// Gives an input to its shard; hands it back if it is none's, or changes more.
+    /// Passes an input to its shard. Returns it if it has no shard, or needs exclusive access to the node.
     pub(super) fn offer_to_shard(&mut self, now: Now, input: Input, effects: &mut Effects) -> Option<Input> {
         let Some(id) = input.shard(self.config.shards) else { return Some(input) };
         let (mut shards, mut entropy) = (self.lend_shards(), self.entropy.clone());
@@ -307,7 +308,7 @@ impl Node {
         left
     }
 
-    /// Gives one shard a turn within the node's own.
+    /// Runs `work` in one shard, then applies the shards' reports.
     pub(super) fn in_shard(
         &mut self,
         id: ShardId,
@@ -323,7 +324,7 @@ impl Node {
         self.take_reports(now);
     }
 
-    /// Tells the operations of every shard, if this node is a member.
+    /// Calls a handler on every shard's coordinator, if this node is a member.
     pub(super) fn tell_coordinators(
         &mut self,
         now: Now,
@@ -339,7 +340,7 @@ impl Node {
         }
     }
 
-    /// Learns what the shards did since the last time.
+    /// Applies and clears the shards' reports.
     pub(super) fn take_reports(&mut self, now: Now) {
         for report in self.shards.iter_mut().map(|shard| &mut shard.report).filter(|report| report.is_new) {
             let Report { is_new, counters, damaged, handed_over, heard, latencies, recounts_hints } = report;
@@ -361,7 +362,8 @@ impl Node {
         }
     }
 
-    /// Whether an envelope tells nothing new of its sender, who is a member that is up and has the state that is in force here.
+    /// Whether a shard can handle a message alone: its sender is a live member at the same metadata version,
+    /// and its header has not changed.
     fn is_routine(&self, envelope: &Envelope) -> bool {
         let Envelope { from, boot, to, edition, is_draining, .. } = *envelope;
         to == self.me.node

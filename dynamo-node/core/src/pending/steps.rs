@@ -16,12 +16,12 @@ use crate::state::consensus::Answer;
 use crate::store::{ReapEpoch, Reaped};
 use crate::version::Stamp;
 
-/// What is owed to another node when the store is done.
+/// The response that a replica sends when its store operation completes.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum ReplicaStep {
-    /// An acknowledgement.
+    /// The acknowledgement of a write.
     Store { to: NodeId, op: OpId, row: Row, stands_in_for: Option<NodeId>, outranked_by: Option<Stamp> },
-    /// What is held of a row.
+    /// The result of a read.
     Read {
         to: NodeId,
         op: OpId,
@@ -72,148 +72,143 @@ pub(crate) struct ScanStep {
     pub(crate) bytes: u64,
 }
 
-/// What the hand-off awaits of the store.
+/// A store operation of hinted handoff.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum HandoffStep {
-    /// For whom anything is kept, at the start and now and then.
+    /// Lists the nodes that have hints here, at startup and periodically.
     Owners,
-    /// That something more is kept.
+    /// Stores a new hint.
     Kept,
-    /// A page of what is kept for an owner.
+    /// Reads a page of one owner's hints.
     Page { owner: NodeId },
-    /// That this node, a present owner itself, has taken in what it kept for one that is none any more.
+    /// Merges a hint for a former owner into this node's own replica.
     Merge { owner: NodeId, op: OpId },
-    /// That a delivered hint is forgotten.
+    /// Deletes a delivered hint.
     Forget { owner: NodeId, row: Row },
 }
 
-/// What a comparison awaits of the store.
+/// A store operation of anti-entropy.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum ExchangeStep {
-    /// Something for a comparison of our own.
+    /// A read for an exchange that this node started.
     Own { exchange: OpId },
-    /// A record that a comparison of our own took in.
+    /// Merges a fetched record.
     Merge { exchange: OpId, row: Row },
-    /// That everything is synced here that was found equal: what is only applied may still be lost.
+    /// A sync barrier at the end of an exchange, because matching rows that are only applied can still be
+    /// lost.
     Barrier { equal: Equal },
-    /// An answer to a peer's question.
+    /// A read for a peer's request.
     Answer { to: NodeId, op: OpId, about: About },
 }
 
-/// What a peer asked.
+/// The anti-entropy request that a read serves.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum About {
-    /// Roots, with the peer's own; whether this node lacks data itself, and what it has no whole copy of.
+    /// The peer's Merkle roots, whether this node lacks data, and the partitions of which it has no complete
+    /// copy.
     Roots { theirs: Vec<(PartitionId, u128, u64)>, lacks_data: bool, absent: Vec<PartitionId> },
-    /// Sums of spans, with the peer's own.
+    /// The peer's sums of spans.
     Sums { theirs: Vec<u128> },
-    /// Rows of spans.
+    /// A listing of row hashes.
     Rows,
-    /// Records.
+    /// A fetch of records.
     Records,
     /// A page of a stream, and whether this node lacked data before it was read.
     Page { lacks_data: bool },
 }
 
-/// What reaping awaits of the store.
+/// A store operation of tombstone collection.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum ReapStep {
-    /// To follow another store to its epoch.
+    /// Advances to a peer's purge epoch.
     Follow { partition: PartitionId, heard: u64 },
-    /// To stand where a leader wants it, and to say so when it is safe.
+    /// Advances to the epoch that the leader requested, and responds after the sync.
     Stand { to: NodeId, op: OpId, partition: PartitionId, epoch: Option<ReapEpoch> },
-    /// What of a partition that this node leads could go.
+    /// Lists the purge candidates of a partition that this node leads.
     Garbage { partition: PartitionId, limit: usize },
-    /// What this node holds as a leader does.
+    /// Compares local records with the leader's.
     Agree { to: NodeId, op: OpId, partition: PartitionId },
-    /// That this is safe.
+    /// Syncs the matching records before responding.
     AgreeSynced { to: NodeId, op: OpId, partition: PartitionId, rows: Vec<(Row, Reaped)>, epoch: ReapEpoch },
-    /// To let something of a row go: so many records, and so many entries of clocks.
+    /// Purges from one row. Carries the numbers of records and clock entries removed.
     Go { records: u64, entries: u64 },
-    /// That all of them are gone.
+    /// Waits for all purges before responding.
     Gone { to: NodeId, op: OpId, partition: PartitionId },
-    /// To set a part of a partition aside.
+    /// Quarantines one batch of a partition.
     Quarantine { partition: PartitionId },
-    /// What of it the others had too.
+    /// Finds the quarantined records that other owners had too.
     Sift { partition: PartitionId },
 }
 
-/// What the removal of a bucket awaits of the store. Each names the look that it belongs to: completions of an earlier one are not counted.
+/// A store operation of bucket removal. `look` identifies the pass, so that completions of earlier ones are
+/// ignored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RetireStep {
-    /// Where anything lies at all.
+    /// Reads Merkle roots to find the non-empty partitions.
     Roots { look: u64 },
-    /// That everything is applied that was under way in a partition.
+    /// Waits for a partition's writes in flight.
     Barrier { look: u64 },
-    /// A page of it.
+    /// Lists a page of rows.
     Page { look: u64 },
-    /// That a record is gone.
+    /// Deletes a record.
     Drop { look: u64 },
 }
 
-/// What a repair awaits of the store.
+/// A store operation of a repair task.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum RepairStep {
-    /// To forget a record that was set aside.
+    /// Deletes a quarantined record.
     Forget { call: CallId },
-    /// A page that is read back.
+    /// Verifies a page of records.
     Page { task: u64 },
-    /// To set a leaf right.
+    /// Recomputes a Merkle leaf.
     Mend { task: u64 },
-    /// Which of the damaged rows can be read again.
+    /// Checks which corrupt rows have been repaired.
     Refilled { task: u64 },
 }
 
-/// What follows when the node's own row is synced.
+/// The action to run once the node state is synced.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum AfterSync {
-    /// A metadata version is in force.
+    /// Activate a metadata version.
     Adopt {
-        /// Which.
         declared: Arc<Declared>,
-        /// Where it came from.
         origin: Origin,
     },
-    /// A vote may be told.
+    /// Send a vote to its proposer.
     Vote {
-        /// To whom.
         to: NodeId,
-        /// What.
         answer: Answer,
     },
-    /// What this node's store holds of partitions in which it is too far behind may be set aside.
+    /// Quarantine the partitions whose purge epoch is too far behind.
     Quarantine,
-    /// Nothing.
     Nothing,
 }
 
 /// Where a metadata version came from.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) enum Origin {
-    /// This node founds the cluster.
+    /// This node is bootstrapping the cluster.
     Initiator,
-    /// An initiator, who wants to hear that it is adopted.
+    /// Another node is bootstrapping the cluster, and awaits an acknowledgement.
     Bootstrapped {
-        /// Who.
         initiator: NodeId,
-        /// Under which of its operations.
         op: OpId,
     },
-    /// Gossip, or a vote that this node has won itself.
+    /// Gossip, or this node's own successful proposal.
     Decided,
 }
 
-/// Who waits for a page, and of what.
+/// A paginated status request that waits for the store.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Page {
     /// The conflict index.
     Conflicts(CallId, ConflictsAsked),
-    /// What was set aside.
+    /// The quarantined records.
     Quarantine(CallId),
 }
 
 impl Page {
-    /// Who waits for it.
     pub(crate) fn call(&self) -> CallId {
         match self {
             Self::Conflicts(call, _) | Self::Quarantine(call) => *call,

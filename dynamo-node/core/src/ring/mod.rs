@@ -27,16 +27,17 @@ pub struct Ring {
     places: Places,
 }
 
-/// For so many partitions a walk goes step by step. A node that joins or leaves may be far away, or nowhere.
+/// A clockwise walk scans this many partitions before using the index. A joining or leaving node may be far
+/// away, or on no list.
 const WALKED_MAX: usize = 16;
 
 impl Ring {
-    /// A ring of these lists, clockwise from partition zero.
+    /// `lists` is indexed by partition.
     pub fn new(lists: Vec<Vec<NodeId>>) -> Self {
         Self { lists, places: Places::default() }
     }
 
-    /// The lists, clockwise from partition zero.
+    /// The replica lists, indexed by partition.
     pub fn lists(&self) -> &[Vec<NodeId>] {
         &self.lists
     }
@@ -46,7 +47,7 @@ impl Ring {
         self.lists.get(partition.0 as usize).map_or(&[], Vec::as_slice)
     }
 
-    /// Gives a partition other replicas; returns those that it had.
+    /// Replaces a partition's replica list, and returns the old one.
     pub fn replace(&mut self, partition: PartitionId, list: Vec<NodeId>) -> Vec<NodeId> {
         self.places = Places::default();
         match self.lists.get_mut(partition.0 as usize) {
@@ -55,12 +56,11 @@ impl Ring {
         }
     }
 
-    /// Whether a node holds a replica of a partition.
     pub fn is_owner(&self, partition: PartitionId, node: NodeId) -> bool {
         self.owners(partition).contains(&node)
     }
 
-    /// The distinct nodes met walking clockwise from a partition, the end of the ring included.
+    /// The distinct nodes clockwise from a partition, wrapping around the ring.
     pub fn clockwise(&self, partition: PartitionId) -> impl Iterator<Item = NodeId> + '_ {
         let from = (partition.0 as usize).min(self.lists.len());
         let (before, after) = self.lists.split_at(from);

@@ -9,28 +9,27 @@ use shared::wire::cluster::Phase;
 
 use super::Nodes;
 
-/// The size of a majority of so many owners.
 pub(crate) fn majority_of(owners: usize) -> usize {
     owners / 2 + 1
 }
 
-/// A partition's place in one version of the cluster metadata.
+/// A partition's placement in one version of the cluster metadata.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Placed<'a> {
     /// The list that it is moving from, or the only one.
     pub current: &'a [NodeId],
     /// The list that it is moving to, once the move has begun.
     pub next: Option<&'a [NodeId]>,
-    /// Where it stands.
     pub phase: Phase,
-    /// The version in which all this last changed. Requests carry it; an older one is refused.
+    /// The placement version: the metadata version in which this last changed. Requests with an older one are
+    /// rejected.
     pub epoch: u64,
     /// Whether the two lists have different replication factors.
     pub resizes: bool,
 }
 
 impl<'a> Placed<'a> {
-    /// Whom readers ask, and who may coordinate, in order.
+    /// The owners that serve reads and may coordinate, in preference order.
     pub fn readers(&self) -> &'a [NodeId] {
         match (self.phase, self.next) {
             (Phase::Handover, Some(next)) => next,
@@ -38,13 +37,13 @@ impl<'a> Placed<'a> {
         }
     }
 
-    /// The lists of each of which a write needs W.
+    /// The lists that must each give a write W acknowledgements.
     pub fn lists(&self) -> impl Iterator<Item = &'a [NodeId]> + use<'a> {
         let next = self.next;
         std::iter::once(self.current).chain(next)
     }
 
-    /// Everybody who takes writes, each once, readers first.
+    /// The distinct nodes that receive writes, starting with those that serve reads.
     pub fn holders(&self) -> Nodes {
         let mut holders = Nodes::from(self.readers());
         for &node in self.lists().flatten() {
@@ -55,7 +54,7 @@ impl<'a> Placed<'a> {
         holders
     }
 
-    /// Whether a node takes writes.
+    /// Whether a node receives writes.
     pub fn is_holder(&self, node: NodeId) -> bool {
         self.current.contains(&node) || self.next.is_some_and(|next| next.contains(&node))
     }

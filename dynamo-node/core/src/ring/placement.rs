@@ -38,26 +38,22 @@ use members::{Members, NOBODY};
 use quota::Quotas;
 use table::Table;
 
-/// A member as placement sees it.
+/// A member, as input to placement.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Candidate {
-    /// Who.
     pub node: NodeId,
-    /// Its failure zone.
     pub zone: Name,
     /// Its share relative to the others'; at least 1.
     pub weight: u32,
 }
 
-/// Members that cannot carry a ring.
+/// Why the members cannot form a ring.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NoPlacement {
     /// Fewer nodes than replicas.
     #[error("replication factor {n} needs {n} distinct nodes, found {nodes}")]
     TooFewNodes {
-        /// N.
         n: u8,
-        /// How many nodes there are.
         nodes: usize,
     },
     /// A member that would hold nothing.
@@ -65,14 +61,14 @@ pub enum NoPlacement {
     NoWeight(NodeId),
 }
 
-/// A first ring of Q partitions with N replicas each.
+/// Creates the initial ring of Q partitions with N replicas each.
 pub fn place(candidates: &[Candidate], partitions: Partitions, n: u8) -> Result<Ring, NoPlacement> {
     let empty = Ring::new(vec![Vec::new(); partitions.count() as usize]);
     Ok(rearrange(&empty, candidates, n)?.ring)
 }
 
-/// The share of a ring's replicas that is each member's, in thousandths of a replica: by weight, as far as zones and distinct nodes
-/// permit.
+/// Each member's ideal share, in thousandths of a replica. It is proportional to weight, subject to the zone
+/// and distinct-node constraints.
 pub fn ideal_millireplicas(
     ring: &Ring,
     candidates: &[Candidate],
@@ -83,29 +79,29 @@ pub fn ideal_millireplicas(
     Ok(members.nodes().iter().copied().zip(ideals).collect())
 }
 
-/// A ring that members should come to, and what it costs.
+/// A target ring, and the cost of reaching it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Placement {
-    /// Who is to hold what.
     pub ring: Ring,
-    /// Replicas that get a new place.
+    /// The number of replicas assigned to a new node.
     pub replicas_moved: u32,
-    /// The fewest that any ring of these shares could move: the sum over nodes of what they hold afterwards beyond what
-    /// they held before (rule P13).
+    /// The lower bound on moves for these shares: the sum of all nodes' net gains (rule P13).
     pub replicas_moved_least: u32,
-    /// The share of Q*N replicas that is each node's by weight, in thousandths of a replica.
+    /// Each node's weighted share of the Q*N replicas, in thousandths of a replica.
     pub ideal_millireplicas: BTreeMap<NodeId, u64>,
-    /// The same in whole replicas: what each node should hold; they add up to Q*N.
+    /// The shares rounded to whole replicas. They sum to Q*N.
     pub quotas: BTreeMap<NodeId, u32>,
 }
 
-/// Where replicas should lie when the members have become these: moves little from `before`.
+/// Computes the ring for a new set of members, with few moves from `before`.
 pub fn rearrange(before: &Ring, candidates: &[Candidate], n: u8) -> Result<Placement, NoPlacement> {
     rearrange_at_most(before, candidates, n, u32::MAX)
 }
 
-/// The same, but moves at most so many replicas: first whatever must move (nodes that are no candidates any more, lists
-/// that break a rule), then what helps balance most. What must move does so even if that is more.
+/// Like [`rearrange`], with at most `moves_max` moves.
+///
+/// Mandatory moves, off former members and out of invalid lists, come first and may exceed the limit. The
+/// rest are those that improve balance most.
 pub fn rearrange_at_most(
     before: &Ring,
     candidates: &[Candidate],
@@ -148,7 +144,7 @@ fn held(ring: &Ring, members: &Members) -> Table<usize> {
     held
 }
 
-/// The ring that was laid out, with these members first on its lists and the others behind them in order.
+/// Builds the ring from a layout, moving each partition's primary to the front of its list.
 fn ring(layout: &Layout<'_>, leaders: &Table<usize>) -> Ring {
     let list = |(partition, head): (usize, usize)| {
         let others = layout.list(partition).iter().copied().filter(|&member| member != head);

@@ -5,15 +5,15 @@ use std::sync::OnceLock;
 
 use shared::id::NodeId;
 
-/// A partition, and a rank in its list.
+/// A partition, and a position in its list.
 type Place = (usize, usize);
 
-/// Made from a ring's lists when it is first needed. It says nothing that they do not, so it is neither compared nor copied.
+/// Built lazily from the ring's lists. As a pure cache, it is neither compared nor cloned.
 #[derive(Debug, Default)]
 pub(super) struct Places(OnceLock<BTreeMap<NodeId, Vec<Place>>>);
 
 impl Places {
-    /// Every node of these lists once, in the order in which a walk from this partition meets them.
+    /// All distinct nodes, in clockwise order from partition `from`.
     pub(super) fn clockwise(&self, lists: &[Vec<NodeId>], from: usize) -> Vec<NodeId> {
         let next = |(&node, places): (&NodeId, &Vec<Place>)| {
             let ahead = places.get(places.partition_point(|&(partition, _)| partition < from));

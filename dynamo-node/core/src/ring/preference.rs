@@ -7,36 +7,35 @@ use smallvec::SmallVec;
 use super::phase::Placed;
 use super::{Nodes, Ring};
 
-/// Who is asked for a partition.
+/// The nodes to contact for a partition.
 ///
-/// Only the owners are written down. Fallbacks are found by walking when an owner is absent: most requests never need
-/// them, and a walk may have to look at much of the ring.
+/// Only owners are stored. Fallbacks are computed on demand, because most requests need none and the walk may
+/// cover much of the ring.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PreferenceList {
-    /// The owners whom readers ask and who coordinate, in order.
+    /// The owners that serve reads and coordinate, in preference order.
     pub readers: Nodes,
-    /// Everybody who takes writes: the readers, and where the partition is moving, the other list too.
+    /// All owners that receive writes. While the partition moves, that includes both lists.
     pub holders: Nodes,
-    /// The lists of each of which a write needs W: one, or two while the partition moves (rule P14).
+    /// The lists that must each give a write W acknowledgements: two while the partition moves (rule P14).
     pub lists: SmallVec<[Nodes; 1]>,
-    /// The version in which all this last changed.
+    /// The placement version.
     pub epoch: u64,
     pub(crate) partition: PartitionId,
-    /// How many nodes there are: when the walk has met so many, it need not go on.
+    /// The number of members. A walk ends once it has found them all.
     nodes: usize,
 }
 
-/// A node that is asked to take a write, and for whom it stands in, if it does.
+/// A recipient of a write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Target {
-    /// Who is asked.
     pub node: NodeId,
-    /// The absent owner whose write it keeps as a hint; `None`: it is an owner itself.
+    /// The owner for which this fallback stores a hint. `None` if the node is an owner.
     pub stands_in_for: Option<NodeId>,
 }
 
 impl PreferenceList {
-    /// The list of a partition, in a cluster of so many nodes.
+    /// `nodes` is the number of members in the cluster.
     pub fn of(placed: &Placed<'_>, partition: PartitionId, nodes: usize) -> Self {
         Self {
             readers: placed.readers().into(),
@@ -48,12 +47,12 @@ impl PreferenceList {
         }
     }
 
-    /// Everybody else, in the order in which they stand in: the next distinct nodes clockwise.
+    /// The non-owners in fallback order, which is clockwise.
     pub fn fallbacks<'a>(&'a self, ring: &'a Ring) -> impl Iterator<Item = NodeId> + 'a {
         ring.clockwise(self.partition).take(self.nodes).filter(|node| !self.holders.contains(node))
     }
 
-    /// The same that can be reached, those that are to be spared last.
+    /// The reachable fallbacks, with draining nodes last.
     pub fn standing_in<'a>(
         &'a self,
         ring: &'a Ring,
@@ -65,9 +64,9 @@ impl PreferenceList {
         reachable().filter(move |&node| !is_spared(node)).chain(spared)
     }
 
-    /// Dynamo §4.6, sloppy quorum: the first *reachable* nodes of the list, each absent one of these owners paired with the
-    /// fallback that stands in for it. Absent owners for whom nobody is left have no target. Who is to be spared stands in
-    /// only where nobody else can.
+    /// The targets of a sloppy quorum (Dynamo §4.6): each reachable owner, and the next reachable fallback
+    /// for each unreachable one. An owner has no target if the fallbacks run out. Draining nodes are used
+    /// last.
     pub fn sloppy_targets(
         &self,
         owners: &[NodeId],

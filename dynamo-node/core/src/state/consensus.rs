@@ -10,102 +10,85 @@ use shared::id::NodeId;
 use super::{ClusterState, Edition};
 use crate::ids::OpId;
 
-/// Orders proposals. Unique for ever: a proposer that starts anew has another `life`, so that it cannot say two things
-/// under one ballot.
+/// A Paxos ballot. It includes the incarnation, so that a restarted proposer cannot propose two values under
+/// one ballot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Ballot {
-    /// Above whatever the proposer has heard of.
+    /// Higher than any round that the proposer has seen.
     pub round: u64,
-    /// Who proposes.
     pub node: NodeId,
-    /// In which of its incarnations.
     pub life: u64,
 }
 
-/// The version that a decree follows.
+/// Identifies the metadata version whose successor is being decided.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Base {
-    /// Which.
     pub edition: Edition,
-    /// Its hash.
     pub hash: u128,
 }
 
-/// What an acceptor has promised and accepted for the version after the one that it has.
+/// An acceptor's persistent state for the next metadata version.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Vote {
-    /// The version that it has.
+    /// The acceptor's current version.
     pub base: Base,
-    /// It takes nothing below this.
+    /// Lower ballots are rejected.
     pub promised: Ballot,
-    /// What it accepted last.
+    /// The last accepted proposal.
     pub accepted: Option<(Ballot, Arc<ClusterState>)>,
 }
 
-/// What proposers and acceptors say to each other.
+/// A Paxos message. The proposer chooses `op`, and responses echo it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Consensus {
-    /// Promise to take nothing below this ballot, and say what you have accepted.
+    /// Phase 1: requests a promise to reject lower ballots, and any accepted value.
     Prepare {
-        /// Of the proposer.
         op: OpId,
-        /// For the version after this one.
         base: Base,
-        /// The ballot.
         ballot: Ballot,
     },
-    /// Accept this.
+    /// Phase 2: proposes `state` as the successor of `base`.
     Accept {
-        /// Of the proposer.
         op: OpId,
-        /// The version that it follows.
         base: Base,
-        /// Under this ballot.
         ballot: Ballot,
-        /// The next version.
         state: Arc<ClusterState>,
     },
-    /// To either.
     Answer(Answer),
 }
 
-/// What an acceptor says. All but refusals are stored before they are said.
+/// An acceptor's response. Promises and acceptances are synced before they are sent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Answer {
-    /// To [`Consensus::Prepare`].
+    /// The response to [`Consensus::Prepare`].
     Promise {
-        /// Of the proposer.
         op: OpId,
-        /// What was accepted under a lower ballot.
+        /// The value accepted under a lower ballot.
         accepted: Option<(Ballot, Arc<ClusterState>)>,
-        /// Whether it may have forgotten what it promised and accepted before.
+        /// Whether the acceptor may have lost earlier votes.
         forgetful: bool,
     },
-    /// To [`Consensus::Accept`].
+    /// The response to [`Consensus::Accept`].
     Accepted {
-        /// Of the proposer.
         op: OpId,
-        /// Whether it may have forgotten what it promised and accepted before.
+        /// Whether the acceptor may have lost earlier votes.
         forgetful: bool,
     },
-    /// A higher ballot is promised.
+    /// The acceptor has promised a higher ballot.
     Outbid {
-        /// Of the proposer.
         op: OpId,
-        /// That one.
         promised: Ballot,
     },
-    /// This node has another version than the base. Gossip brings whoever is behind on.
+    /// The acceptor's version differs from the base. The stale node catches up by gossip.
     OtherBase {
-        /// Of the proposer.
         op: OpId,
-        /// What it has.
+        /// The acceptor's version.
         edition: Option<Edition>,
     },
 }
 
 impl ClusterState {
-    /// Names the memory of a member; those of former members go.
+    /// Records a member's storage id, and drops those of former members.
     pub(crate) fn remember_votes(&mut self, node: NodeId, memory: u64) {
         self.memories.insert(node, memory);
         let members = &self.members;

@@ -34,47 +34,43 @@ use crate::version::context::Secret;
 use replication::Replication;
 use transition::{Moving, Transition};
 
-/// Where a member stands, as declared (Dynamo §4.8.1). Who waits is no member yet, and who left is none any more.
+/// A member's lifecycle status (Dynamo §4.8.1). Waiting and departed nodes are not members.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Status {
-    /// It is admitted, and takes its share in. It has no vote yet.
+    /// Admitted and receiving its partitions. It does not vote yet.
     Joining,
-    /// It holds its share.
+    /// A full member.
     Active,
-    /// It hands over what it holds.
+    /// Handing over its partitions.
     Leaving,
-    /// An administrator has said that it is lost: it is replaced or removed. It has no vote.
+    /// Declared lost by an administrator, and being replaced or removed. It does not vote.
     Lost,
 }
 
-/// A member, as declared.
+/// A member's entry in the cluster metadata.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
-    /// What people call it.
     pub name: Name,
-    /// Where it listens.
     pub address: SocketAddr,
-    /// Its failure zone.
     pub zone: Name,
     /// Its share of the ring relative to the others'.
     pub weight: u32,
-    /// Where it stands.
     pub status: Status,
 }
 
 impl Member {
-    /// It as placement sees it.
+    /// Converts to the input of placement.
     pub fn candidate(&self, node: NodeId) -> Candidate {
         Candidate { node, zone: self.zone.clone(), weight: self.weight }
     }
 }
 
-/// A line of versions, and a version in it.
+/// Identifies a metadata version across lineages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Edition {
-    /// Random bits drawn when the line began.
+    /// A random id, drawn at bootstrap and when an administrator overrides a lost majority.
     pub lineage: u64,
-    /// Counts versions; a new line counts on.
+    /// The version number, which keeps increasing in a new lineage.
     pub version: u64,
 }
 
@@ -83,64 +79,58 @@ pub struct Edition {
 pub struct ClusterState {
     /// The cluster's id, which every certificate carries.
     pub cluster: ClusterId,
-    /// What people call it.
     pub name: Name,
-    /// The line of versions that this one stands in: random bits drawn when it began.
+    /// The random id of this version's lineage.
     pub lineage: u64,
-    /// Counts versions from 1.
+    /// Starts at 1.
     pub version: u64,
-    /// The hash of the version before; zero for the first.
+    /// The hash of the previous version, or zero for the first.
     pub parent: u128,
-    /// The lines that this one branched off, with the last version of each that it shares.
+    /// The lineages from which this one branched, each with the last shared version.
     pub ancestors: Vec<Edition>,
-    /// Every member.
     pub members: BTreeMap<NodeId, Member>,
-    /// Which memory of its votes a member has, where that is not its first (`metadata/memory`).
+    /// The storage id of each member that has drawn one (`metadata/memory`).
     pub memories: BTreeMap<NodeId, u64>,
-    /// Former members. Neither id nor name is used again (invariant M5).
+    /// Former members, whose ids and names are never reused (invariant M5).
     pub left: BTreeMap<NodeId, Name>,
-    /// Q, for good.
+    /// Q, which never changes.
     pub partitions: Partitions,
-    /// Who holds which partition.
     #[serde(with = "packed")]
     pub ring: Ring,
-    /// The version in which replica lists, members' weights or zones last changed: what plans start from.
+    /// The last version that changed a replica list, weight or zone. Plans are based on it.
     pub ring_version: u64,
-    /// The version in which a partition's placement last changed; of those that ever moved.
+    /// The placement version of each partition that has ever moved.
     pub epochs: BTreeMap<PartitionId, u64>,
     /// N, and the cluster's R and W. While N changes, a partition's are [`Self::quorum_of`] its list.
     pub quorum: Quorum,
-    /// Whether only owners count unless a bucket or a request says otherwise.
+    /// Whether quorums are strict by default, so that only owners count.
     pub strict: bool,
-    /// What counts as written unless a bucket or a request says otherwise.
+    /// The default durability of writes.
     pub durability: Durability,
-    /// Longest value, in bytes.
     pub value_bytes_max: u64,
-    /// Most siblings that a key may have, unless its bucket says otherwise.
+    /// The default limit on siblings per key.
     pub siblings_max: u32,
-    /// Every bucket by its id.
     pub buckets: BTreeMap<BucketId, Bucket>,
-    /// Certificates that are believed no more, by serial number; nodes turn away whoever shows one.
+    /// Revoked certificates by serial number. Nodes reject connections that present one.
     pub revoked: BTreeMap<String, Revoked>,
-    /// Deleted buckets, by what they were called. Their ids are never used again, and what has one of them is nowhere taken in.
+    /// The names of deleted buckets. Their ids are never reused, and all nodes reject their records.
     pub retired: BTreeMap<BucketId, Name>,
-    /// Changes that wait to be committed, in order.
+    /// Staged changes, in order.
     pub staged: Vec<Staged>,
     /// How many changes were ever staged.
     pub staged_ever: u64,
-    /// How fast transfers may go.
     pub limits: TransferLimits,
-    /// The change of the ring that is under way: one at a time.
+    /// The ring change in progress. Only one runs at a time.
     pub transition: Option<Transition>,
-    /// Operations that ended, the newest first, at most [`OPERATIONS_KEPT`].
+    /// The last [`OPERATIONS_KEPT`] finished operations, newest first.
     pub operations: Vec<Operation>,
-    /// How the ring came to be what it is, the newest first, at most [`CHANGES_KEPT`].
+    /// The last [`CHANGES_KEPT`] ring changes, newest first.
     #[serde(with = "packed")]
     pub history: Vec<RingChange>,
-    /// The protocol that every member has to speak: no version of this document says what takes a newer one.
+    /// The protocol that every member must support. The metadata never uses features of a newer one.
     #[serde(with = "Required")]
     pub protocol: Protocol,
-    /// Who is let in over HTTP and the Redis protocol without a certificate.
+    /// Tokens for HTTP and Redis clients without a certificate.
     #[serde(with = "DemandSince::<2>")]
     pub access_tokens: BTreeMap<SecretHash, AccessToken>,
     /// Further cluster-wide settings.
@@ -157,48 +147,43 @@ pub struct ClusterState {
     pub replication: Replication,
 }
 
-/// How many ended operations the document keeps: enough to look back at a busy week, and few bytes.
+/// The number of finished operations in the metadata: enough for a busy week, at little cost.
 pub const OPERATIONS_KEPT: usize = 16;
 
-/// How many changes of the ring the document keeps.
+/// The number of ring changes in the metadata's history.
 pub const CHANGES_KEPT: usize = 32;
 
-/// How many former replica lists all kept changes may have together; beyond it the oldest lose theirs. Lists are most of
-/// what the document weighs, and it travels whole.
+/// The total number of former replica lists in the history. Beyond it, the oldest changes lose theirs. Lists
+/// make up most of the metadata, which is sent whole.
 pub const FORMER_LISTS_KEPT: usize = 16_384;
 
-/// Partitions that may be on the move at once unless an administrator says otherwise: some tens of nodes have work, and a
-/// joiner that dies takes no more than these along.
+/// The default number of partitions that move concurrently. It keeps dozens of nodes busy, and bounds the
+/// impact of a failed joiner.
 pub const PARTITIONS_AT_ONCE: u32 = 64;
 
-/// The limits that a cluster begins with: none on the rate, since a cluster that was just made has nothing to be careful of.
+/// The initial transfer limits. There is no rate limit, since a new cluster has no traffic to protect.
 pub const FIRST_LIMITS: TransferLimits =
     TransferLimits { bytes_per_second: 0, partitions_at_once: PARTITIONS_AT_ONCE, is_paused: false };
 
-/// What a first version says; the rest follows.
+/// The parameters of the first metadata version. Other fields take their defaults.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct First {
     /// The cluster's id, which every certificate carries.
     pub cluster: ClusterId,
-    /// What people call it.
     pub name: Name,
-    /// Random bits: the line that begins here.
+    /// The random id of the first lineage.
     pub lineage: u64,
-    /// Every first member.
     pub members: BTreeMap<NodeId, Member>,
-    /// Q, for good.
+    /// Q, which never changes.
     pub partitions: Partitions,
-    /// Who holds which partition.
     pub ring: Ring,
     /// N, and the cluster's R and W.
     pub quorum: Quorum,
-    /// Whether only owners count unless a bucket or a request says otherwise.
+    /// Whether quorums are strict by default, so that only owners count.
     pub strict: bool,
-    /// What counts as written unless a bucket or a request says otherwise.
+    /// The default durability of writes.
     pub durability: Durability,
-    /// Longest value, in bytes.
     pub value_bytes_max: u64,
-    /// Every bucket by its id.
     pub buckets: BTreeMap<BucketId, Bucket>,
 }
 
@@ -245,7 +230,6 @@ impl From<First> for ClusterState {
 }
 
 impl ClusterState {
-    /// A bucket's options.
     pub fn options_of(&self, bucket: BucketId) -> BucketOptions {
         self.bucket_options.get(&bucket).copied().unwrap_or_default()
     }
@@ -266,8 +250,9 @@ impl ClusterState {
         self.is_convergent(bucket) || self.is_linearizable(bucket)
     }
 
-    /// Whether a node cannot keep anything for long: it leaves, or its joining is being taken back. As long as partitions are its own it
-    /// may have to stay, since they cannot move back to owners that are down.
+    /// Whether a node is on its way out, so that it should not store hints: it is leaving, or its join is
+    /// being cancelled. A cancelled joiner that still owns partitions may have to stay, since they cannot
+    /// move back to owners that are down.
     pub(crate) fn is_leaving(&self, node: NodeId) -> bool {
         let is_cancelled = self.transition.as_ref().is_some_and(|transition| transition.is_cancelled);
         let owns_any = || self.ring.lists().iter().any(|list| list.contains(&node));
@@ -279,45 +264,45 @@ impl ClusterState {
         self.members.get(&node).is_none_or(leaves)
     }
 
-    /// Whether a node's joining can still be taken back. It may then be dismissed while it is away.
+    /// Whether a node's join can still be cancelled. It may then be dismissed while unreachable.
     pub(crate) fn is_joining(&self, node: NodeId) -> bool {
         self.members.get(&node).is_some_and(|member| member.status == Status::Joining)
     }
 
-    /// Whether a node may make a write of which no owner hears. Only who is sure to be waited for may: nobody else may have it.
+    /// Whether a node may create versions as a fallback. It may hold the only copy, so the cluster must be
+    /// certain to wait for it.
     pub(crate) fn may_mint_for_others(&self, node: NodeId) -> bool {
         !self.is_leaving(node) && !self.is_joining(node)
     }
 
-    /// The hash of this version, 128 bits.
     pub fn hash(&self) -> u128 {
         self.form().1
     }
 
-    /// The oldest protocol that can say all of this version, and the hash of what it says.
+    /// The oldest protocol that can encode this version, and the hash of that encoding.
     pub(crate) fn form(&self) -> (Protocol, u128) {
         let (protocol, bytes) = encode_oldest(self);
         let hash = blake3::hash(&bytes);
         (protocol, u128::from_be_bytes(*hash.as_bytes().first_chunk().expect("a hash has 32 bytes")))
     }
 
-    /// For how long a node is to be left alone with one version, in milliseconds: it is encoded, sent and stored whole, and grows with the ring.
+    /// The time to allow a node for processing one version. It grows with the ring, since each version is
+    /// encoded, sent and stored whole.
     pub(crate) fn pause_ms(&self) -> u64 {
         u64::from(self.partitions.count()) / 32
     }
 
-    /// Which version it is.
     pub fn edition(&self) -> Edition {
         Edition { lineage: self.lineage, version: self.version }
     }
 
-    /// Where a partition is, and where it is going.
+    /// A partition's placement, including any move in progress.
     pub fn placed(&self, partition: PartitionId) -> Placed<'_> {
         let moving = self.transition.as_ref().and_then(|transition| transition.moves.get(&partition));
         self.placed_by(partition, self.epochs.get(&partition), moving)
     }
 
-    /// The same of every partition, clockwise, without a search for each.
+    /// Every partition's placement in ring order, without a lookup for each.
     pub(crate) fn all_placed(&self) -> impl Iterator<Item = (PartitionId, Placed<'_>)> {
         let mut epochs = self.epochs.iter().peekable();
         let mut moves = self.transition.iter().flat_map(|transition| &transition.moves).peekable();
@@ -344,47 +329,45 @@ impl ClusterState {
         }
     }
 
-    /// Every partition that a node has to take writes for, clockwise.
+    /// The partitions for which a node receives writes, in ring order.
     pub fn held_by(&self, node: NodeId) -> impl Iterator<Item = PartitionId> + '_ {
         self.all_placed().filter_map(move |(partition, placed)| placed.is_holder(node).then_some(partition))
     }
 
-    /// Every partition that a node answers for, clockwise.
+    /// The partitions for which a node serves reads, in ring order.
     pub fn answered_by(&self, node: NodeId) -> impl Iterator<Item = PartitionId> + '_ {
         self.all_placed()
             .filter_map(move |(partition, placed)| placed.readers().contains(&node).then_some(partition))
     }
 
-    /// The members that agree on the next version: those that hold data and are not given up. Joiners get their vote with
-    /// their share, so that a handful of them which never come up cannot stop the cluster from taking them back.
+    /// The members that vote on the next version: those that hold data and are not lost. Joiners do not vote,
+    /// so failed joiners cannot block the cancellation of their join.
     pub fn voters(&self) -> impl Iterator<Item = NodeId> + '_ {
         let votes = |member: &Member| matches!(member.status, Status::Active | Status::Leaving);
         self.members.iter().filter(move |(_, member)| votes(member)).map(|(&node, _)| node)
     }
 
-    /// How many voters make a majority.
     pub fn majority(&self) -> usize {
         self.voters().count() / 2 + 1
     }
 
-    /// The name of a member or former member, or its id where it is none.
+    /// The name of a current or former member, or the id of any other node.
     pub fn name_of(&self, node: NodeId) -> String {
         let member = self.members.get(&node).map(|member| &member.name);
         member.or_else(|| self.left.get(&node)).map_or_else(|| node.to_string(), Name::to_string)
     }
 
-    /// The next version of this line, still equal in everything else.
+    /// A copy with the next version number and this parent hash.
     #[must_use]
     pub fn successor(&self, parent: u128) -> Self {
         Self { version: self.version + 1, parent, ..self.clone() }
     }
 
-    /// Every zone that a member is in.
     pub fn zones(&self) -> BTreeSet<&Name> {
         self.members.values().map(|member| &member.zone).collect()
     }
 
-    /// What a client may know of it.
+    /// The part of the metadata that clients may see.
     pub fn to_map(&self) -> ClusterMap {
         let member = |member: &Member| shared::map::Member {
             name: member.name.clone(),
@@ -408,11 +391,10 @@ impl ClusterState {
     }
 }
 
-/// A version, with what only nodes may know.
+/// A version of the cluster metadata together with the cluster secret, which only members may see.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Declared {
-    /// The document.
     pub state: ClusterState,
-    /// What contexts are sealed with.
+    /// The key that authenticates contexts (rule P4).
     pub secret: Secret,
 }

@@ -18,7 +18,7 @@ use shared::wire::cluster::{Phase, RingChange};
 use super::transition::Moving;
 use crate::ring::Ring;
 
-/// A move's label is its partition times so many, plus its phase's position here.
+/// A move's label is `partition * PHASES.len()` plus the index of its phase.
 const PHASES: [Phase; 3] = [Phase::Old, Phase::Joint, Phase::Handover];
 
 /// Replica lists, each with a label.
@@ -29,7 +29,7 @@ impl PackedLists {
     /// Packs lists in their order.
     pub fn of<'a>(lists: impl Iterator<Item = (u64, &'a [NodeId])>) -> Self {
         let mut bytes = Vec::with_capacity(8 * lists.size_hint().0);
-        // With their places, by id.
+        // Each node with its index, sorted by id.
         let mut nodes: Vec<(NodeId, u64)> = Vec::new();
         for (label, list) in lists {
             write(&mut bytes, label);
@@ -49,7 +49,8 @@ impl PackedLists {
         Self(bytes.into())
     }
 
-    /// What `entry` makes of each list and its label; `None`: the bytes are no lists, or it refuses one.
+    /// Decodes the lists, and maps each through `entry`. `None` if the bytes are malformed or `entry` rejects
+    /// one.
     fn read<T>(&self, entry: impl Fn(u64, Vec<NodeId>) -> Option<T>) -> Option<Vec<T>> {
         let (mut bytes, mut nodes, mut entries) = (self.0.as_ref(), Vec::new(), Vec::new());
         while !bytes.is_empty() {
@@ -99,7 +100,7 @@ fn read(bytes: &mut &[u8]) -> Option<u64> {
     }
 }
 
-/// A part of the document that holds lists.
+/// A part of the metadata that contains replica lists.
 pub(super) trait Packs: Serialize + DeserializeOwned {
     type Packed: Serialize + DeserializeOwned;
 
@@ -155,7 +156,7 @@ impl Packs for BTreeMap<PartitionId, Moving> {
 }
 
 impl Packs for Vec<RingChange> {
-    /// Each change without its lists, and those.
+    /// Each change with its lists moved into the packed encoding.
     type Packed = Vec<(RingChange, PackedLists)>;
 
     fn pack(&self) -> Self::Packed {
@@ -198,7 +199,7 @@ mod tests {
     use super::super::quorums::tests::state;
     use super::*;
 
-    /// Of some hundred nodes, so that places take one byte or two.
+    /// Draws from 300 nodes, so that indices take one or two bytes.
     fn list() -> impl Strategy<Value = Vec<NodeId>> {
         vec((0..300_u64).prop_map(|node| NodeId(node.wrapping_mul(0x9e37_79b9_7f4a_7c15))), 0..6)
     }

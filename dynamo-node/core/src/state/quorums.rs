@@ -22,7 +22,7 @@ pub struct Quorums {
     w: Source,
 }
 
-/// Who has chosen an R or W.
+/// Where an R or W was set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Source {
     Cluster,
@@ -81,7 +81,8 @@ impl ClusterState {
         self.protocol.number() >= 4
     }
 
-    /// Whether they do so in a bucket. With R+W<=N an update could miss the previous write anyway.
+    /// Whether puts and updates take turns in a bucket. With R+W<=N an update could miss the previous write
+    /// anyway.
     pub fn is_ordered(&self, bucket: BucketId) -> bool {
         let overlaps = |bucket: &Bucket| self.quorum.with(bucket.r, bucket.w).is_ok_and(Quorum::overlaps);
         self.has_write_order()
@@ -108,7 +109,7 @@ impl ClusterState {
         if n == self.quorum.n() { self.quorum } else { self.quorum.resized(n).unwrap_or(self.quorum) }
     }
 
-    /// The same with a bucket's own R and W, if it has any.
+    /// Like [`Self::quorum_of`], with the bucket's own R and W if it has any.
     pub fn bucket_quorum(&self, list: &[NodeId], bucket: BucketId) -> Quorum {
         let quorum = self.quorum_of(list);
         self.buckets.get(&bucket).and_then(|bucket| quorum.with(bucket.r, bucket.w).ok()).unwrap_or(quorum)
@@ -119,20 +120,20 @@ impl ClusterState {
         self.bucket_quorum(list, bucket).w().max(self.quorum_of(list).w())
     }
 
-    /// How many old owners must refuse an older phase before the next may be used: so that neither W nor R of them can
-    /// still be reached by who knows only the older (rule P14).
+    /// How many old owners must reject the previous phase before the next may be used, so that a stale
+    /// coordinator can reach neither R nor W (rule P14).
     pub fn fence(&self, old_owners: &[NodeId]) -> usize {
         (old_owners.len() + 1).saturating_sub(usize::from(self.quorum_least(old_owners)))
     }
 
-    /// The smallest number of a list's owners that a request may need: W of the cluster or of a bucket, or R where the two
-    /// overlap. An R that does not overlap with W promises nothing that a fence could keep.
+    /// The smallest quorum on a list over the cluster and all buckets. An R with R+W<=N is ignored, since it
+    /// gives no guarantee for a fence to preserve.
     pub fn quorum_least(&self, list: &[NodeId]) -> u8 {
         let n = self.factor_of(list);
         self.settings(list).map(|(r, w)| if r + w > n { r.min(w) } else { w }).fold(n, u8::min)
     }
 
-    /// The smallest number of a list's owners that an acknowledged write of any bucket is on.
+    /// The minimum number of a list's owners that hold an acknowledged write, over all buckets.
     pub fn write_quorum_least(&self, list: &[NodeId]) -> u8 {
         self.settings(list).map(|(_, w)| w).fold(self.factor_of(list), u8::min)
     }
@@ -159,7 +160,7 @@ pub(super) mod tests {
     use crate::ring::Ring;
     use crate::state::First;
 
-    /// A cluster with these settings, and a bucket for each of the others.
+    /// A cluster with this N, R and W, and one bucket for each pair of R and W overrides.
     pub(in crate::state) fn state(
         quorum: (u8, u8, u8),
         buckets: &[(Option<u8>, Option<u8>)],

@@ -14,12 +14,11 @@ use super::ClusterState;
 /// Staged, running and past changes of the replication factor.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Replication {
-    /// The one that waits to be committed.
     pub staged: Option<StagedReplicas>,
     /// The replication factors in use besides the cluster's. A list of any other length is under-replicated, for lack
     /// of members, and keeps the cluster's quorums.
     pub other_factors: BTreeSet<u8>,
-    /// Those of the running operation and of the remembered ones.
+    /// The changes of N made by the running operation and those in the history.
     pub operations: BTreeMap<OperationId, ReplicasChange>,
 }
 
@@ -52,7 +51,7 @@ impl ClusterState {
         report
     }
 
-    /// An operation begins that leads to this replication factor.
+    /// Records the start of an operation whose target replication factor is `replicas`.
     pub(super) fn begin_resize(&mut self, operation: OperationId, replicas: u8) {
         self.replication.staged = None;
         if replicas != self.quorum.n() {
@@ -61,7 +60,7 @@ impl ClusterState {
         }
     }
 
-    /// The operation has ended, and is in the history.
+    /// Updates the replication factor after an operation has ended and been added to the history.
     pub(super) fn end_resize(&mut self, operation: OperationId, is_cancelled: bool) {
         let (replication, lists) = (&mut self.replication, self.ring.lists());
         if is_cancelled {

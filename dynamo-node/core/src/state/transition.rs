@@ -17,99 +17,89 @@ use super::{CHANGES_KEPT, ClusterState, FORMER_LISTS_KEPT, Member, OPERATIONS_KE
 use crate::ring::Ring;
 use crate::ring::phase::Placed;
 
-/// A partition that moves, or waits for its turn.
+/// A partition that is moving or queued to move.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Moving {
-    /// Where to, in order.
+    /// The target replica list.
     pub next: Vec<NodeId>,
-    /// How far; [`Phase::Old`]: not begun.
+    /// [`Phase::Old`] until the move starts.
     pub phase: Phase,
 }
 
-/// The change of the ring that is under way.
+/// A ring change in progress.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Transition {
-    /// What people wait for.
     pub operation: OperationId,
-    /// The plan that is carried out.
     pub plan: PlanId,
-    /// What the plan was made of.
+    /// The staged changes that the plan applies.
     pub changes: Vec<Change>,
-    /// Who committed it.
+    /// The administrator who committed it.
     pub author: Author,
-    /// When, by the committing node's wall clock, in milliseconds since 1970.
+    /// The committing node's wall time, in milliseconds since the Unix epoch.
     pub started_ms: u64,
-    /// The members as they were.
+    /// The members before the change.
     pub origin: BTreeMap<NodeId, Member>,
-    /// The members as they are to be.
+    /// The members after the change.
     pub target: BTreeMap<NodeId, Member>,
-    /// Whether the operator has accepted that writes which only lost members hold are gone.
+    /// Whether the operator has accepted losing the writes that only lost members hold.
     pub accepts_loss: bool,
-    /// Whether it is being taken back.
     pub is_cancelled: bool,
-    /// What is not settled yet.
+    /// The moves that have not finished.
     #[serde(with = "packed")]
     pub moves: BTreeMap<PartitionId, Moving>,
-    /// What is settled, with the lists before.
+    /// The partitions that have finished moving, with their original lists.
     #[serde(with = "packed")]
     pub settled: BTreeMap<PartitionId, Vec<NodeId>>,
-    /// How many partitions were to move.
+    /// The total number of planned moves.
     pub partitions: u32,
-    /// Nodes with copies to give up, and the version since when.
+    /// Nodes that must drop old copies, each with the version that required it.
     pub dropping: BTreeMap<NodeId, u64>,
 }
 
-/// What is to be carried out.
+/// A committed plan, from which a [`Transition`] starts.
 #[derive(Debug, Clone)]
 pub struct Undertaking {
-    /// The operation's name.
     pub operation: OperationId,
-    /// The plan's.
     pub plan: PlanId,
-    /// What it is made of.
     pub changes: Vec<Change>,
-    /// Who commits.
     pub author: Author,
-    /// By the committing node's wall clock, in milliseconds since 1970.
+    /// The committing node's wall time, in milliseconds since the Unix epoch.
     pub wall_ms: u64,
-    /// The members as they are to be.
+    /// The members after the change.
     pub target: BTreeMap<NodeId, Member>,
-    /// The ring as it is to be.
+    /// The target ring.
     pub ring: Ring,
-    /// The replication factor as it is to be.
+    /// The target replication factor.
     pub replicas: u8,
-    /// How many replicas get a new place.
     pub replicas_moved: u32,
-    /// Whether the operator accepts that writes which only lost members hold are gone.
+    /// Whether the operator accepts losing the writes that only lost members hold.
     pub accepts_loss: bool,
-    /// The lost members.
+    /// Members that are replaced or removed.
     pub lost: BTreeSet<NodeId>,
 }
 
-/// What whoever takes the next step knows of the others.
+/// The rebalance coordinator's knowledge of the participants.
 pub struct Facts<'a> {
-    /// Whether a new owner has everything of a partition, in the partition's present epoch.
+    /// Whether a new owner has completed its transfer in the partition's current placement version.
     pub is_filled: &'a dyn Fn(PartitionId, NodeId) -> bool,
-    /// The newest version that a node is known to have stored; zero: unknown.
+    /// The newest version that a node is known to have stored, or zero.
     pub version_of: &'a dyn Fn(NodeId) -> u64,
-    /// What a node still has to give up, by its word since this version.
+    /// A node's remaining cleanup, according to a report from this version or later.
     pub remainder: &'a dyn Fn(NodeId, u64) -> Remainder,
-    /// Whether a node is called down.
     pub is_down: &'a dyn Fn(NodeId) -> bool,
-    /// The wall clock, in milliseconds since 1970.
+    /// The wall time, in milliseconds since the Unix epoch.
     pub wall_ms: u64,
 }
 
-/// What a node still has to give up.
+/// The data that a node has yet to hand over or drop.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Remainder {
-    /// Nothing.
     Nothing,
-    /// Old copies, and all of them wait for owners that are down.
+    /// Only old copies that are waiting for owners that are down.
     WaitsForOthers,
-    /// Hints that were acknowledged, and that too few others could take.
+    /// Acknowledged hints that too few other nodes can accept.
     NobodyTakes,
-    /// Old copies or hints, or it has not said.
+    /// Old copies or hints, or the node has not reported.
     Something,
 }
 
@@ -119,7 +109,7 @@ impl ClusterState {
         self.or_what_is_left(placed, self.fence(placed.current), self.accepts_loss())
     }
 
-    /// How many old owners a new one must have compared itself with, to hold everything that W of them have.
+    /// How many old owners a new owner must repair from, to get every write that W of them hold.
     pub fn sources_of(&self, placed: &Placed<'_>) -> usize {
         let written = usize::from(self.write_quorum_least(placed.current));
         let enough = (placed.current.len() + 1).saturating_sub(written).max(1);
@@ -132,7 +122,7 @@ impl ClusterState {
         behind_it.count() >= self.fence_of(placed)
     }
 
-    /// Whether an administrator has given a member up.
+    /// Whether a node was declared lost, or is not a member.
     pub fn is_lost(&self, node: NodeId) -> bool {
         self.members.get(&node).is_none_or(|member| member.status == Status::Lost)
     }
@@ -146,7 +136,7 @@ impl ClusterState {
         if accepts_loss { enough.min(left) } else { enough }
     }
 
-    /// Begins a transition. `self` is the version to come.
+    /// Starts a ring change. `self` is the next version.
     pub fn begin(&mut self, what: Undertaking) {
         let origin = self.members.clone();
         let mut moves = BTreeMap::new();
@@ -201,7 +191,7 @@ impl ClusterState {
         });
     }
 
-    /// Begins to take the transition back. `self` is the version to come.
+    /// Starts cancelling the ring change. `self` is the next version.
     pub fn cancel(&mut self, operation: OperationId) -> Result<(), Failure> {
         let conflict = |reason: String| Err(Failure::Conflict { reason });
         let Some(transition) = &mut self.transition else {
@@ -217,13 +207,13 @@ impl ClusterState {
             return conflict(format!("operation {operation} is already being cancelled"));
         }
         transition.is_cancelled = true;
-        // They may keep what was acknowledged for others, and have to hand it on before they are dismissed.
+        // Joiners may hold acknowledged hints, which they must hand off before they are dismissed.
         let joiners = self.members.iter().filter(|(_, member)| member.status == Status::Joining);
         transition.dropping.extend(joiners.map(|(&node, _)| (node, self.version)));
         Ok(())
     }
 
-    /// Takes whatever steps are due. `self` is the version to come; `false`: none is.
+    /// Takes all steps that are due, and returns whether there were any. `self` is the next version.
     pub fn advance(&mut self, facts: &Facts<'_>) -> bool {
         let Some(mut transition) = self.transition.take() else { return false };
         let mut steps = self.settle(&mut transition, facts);
@@ -234,8 +224,8 @@ impl ClusterState {
         steps |= self.start_more(&mut transition, facts);
         let before = transition.dropping.len();
         let members = &self.members;
-        // Who leaves is waited for, down or not: it may hold what nobody else does. Who stays has a copy too many, no more;
-        // if that cannot go because one of its owners is down, it goes later.
+        // Wait for a leaving node even if it is down, since it may hold the only copy of a write. A node that
+        // stays only has a surplus copy, which it can drop later.
         let is_cancelled = transition.is_cancelled;
         let is_leaving = |node: &NodeId| {
             !is_cancelled && members.get(node).is_some_and(|member| member.status == Status::Leaving)
@@ -243,7 +233,8 @@ impl ClusterState {
         transition.dropping.retain(|&node, &mut since| match (facts.remainder)(node, since) {
             Remainder::Nothing => false,
             Remainder::WaitsForOthers => is_leaving(&node),
-            // It goes on when they can; if the operation is taken back, it ends without that, and who keeps them stays.
+            // Wait until other nodes can accept the hints. A cancelled operation ends anyway, and their
+            // holder stays a member.
             Remainder::NobodyTakes => true,
             Remainder::Something => is_leaving(&node) || !(facts.is_down)(node),
         });
@@ -259,7 +250,8 @@ impl ClusterState {
         steps
     }
 
-    /// Handed over, and enough old owners refuse the joint phase: nobody can read the old list any more.
+    /// Finishes the handed-over moves in which enough old owners reject the joint phase, so that no read can
+    /// use the old list.
     fn settle(&mut self, transition: &mut Transition, facts: &Facts<'_>) -> bool {
         let mut settled = Vec::new();
         for (&partition, moving) in
@@ -291,7 +283,7 @@ impl ClusterState {
         !settled.is_empty()
     }
 
-    /// All new owners have everything: they answer from now on.
+    /// Switches reads to the new list wherever all new owners have completed their transfers.
     fn hand_over(&mut self, transition: &mut Transition, facts: &Facts<'_>) -> bool {
         let mut steps = false;
         for (&partition, moving) in &mut transition.moves {
@@ -308,8 +300,8 @@ impl ClusterState {
         steps
     }
 
-    /// What was not handed over stays where it is; what was goes back, unless somebody who would have to take it in again is
-    /// down: then it stays where it is as well.
+    /// Advances a cancellation. Partitions not yet handed over stay in place. The others move back, unless a
+    /// node that would receive them is down.
     fn turn_back(&mut self, transition: &mut Transition, facts: &Facts<'_>) -> bool {
         let mut steps = false;
         transition.settled.retain(|&partition, first| {
@@ -376,7 +368,8 @@ impl ClusterState {
     fn conclude(&mut self, transition: &Transition, wall_ms: u64) {
         let mut after = if transition.is_cancelled { &transition.origin } else { &transition.target }.clone();
         if transition.is_cancelled {
-            // What could not be moved back stays, and with it who holds it; and so does who keeps what nobody else could take.
+            // A joiner stays if it owns partitions that could not move back, or holds hints that no other
+            // node could accept.
             let lists = self.ring.lists();
             let holds = |node: NodeId| {
                 transition.dropping.contains_key(&node) || lists.iter().any(|list| list.contains(&node))
@@ -417,8 +410,8 @@ impl ClusterState {
         self.end_resize(transition.operation, transition.is_cancelled);
     }
 
-    /// An operation was taken back: it changed the ring only where partitions stay with their new owners, or where somebody who came
-    /// stays. Where the lists before are not kept any more, its members tell.
+    /// Trims a cancelled operation's history entry to the partitions that stayed moved, and removes it if
+    /// nothing changed. If its former lists were already discarded, only the membership decides.
     fn remember_what_stayed(&mut self, operation: OperationId, is_as_before: bool) {
         let ring = &self.ring;
         self.history.retain_mut(|change| {
@@ -452,7 +445,7 @@ impl ClusterState {
 }
 
 impl Transition {
-    /// It, as operators see it.
+    /// The summary shown to operators.
     pub fn describe(&self) -> Operation {
         let in_phase = |phase| {
             let count = self.moves.values().filter(|moving| moving.phase == phase).count();

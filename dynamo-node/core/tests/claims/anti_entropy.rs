@@ -1,4 +1,4 @@
-//! Replicas that differ are found and made equal, at the cost of what differs (Dynamo §4.7).
+//! Anti-entropy finds and repairs differences, at a cost proportional to their size (Dynamo §4.7).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +23,7 @@ use crate::fixture::laying::record_of;
 
 const HOUR_MS: u64 = 3_600_000;
 
-/// A cluster that compares nothing unless it is made to.
+/// A cluster whose scheduled repairs are too rare to run during a test.
 fn quiet(nodes: u64) -> Fixture {
     with_interval(nodes, HOUR_MS)
 }
@@ -33,7 +33,7 @@ fn with_interval(nodes: u64, repair_interval_ms: u64) -> Fixture {
     Fixture::configured(nodes, quorum(nodes), config)
 }
 
-/// Every node holds everything.
+/// Makes every node a replica of every key.
 fn quorum(nodes: u64) -> Quorum {
     Quorum::new(u8::try_from(nodes).unwrap(), 2, 2).unwrap()
 }
@@ -49,7 +49,7 @@ fn task(fixture: &mut Fixture, node: u64, kind: TaskKind) -> Task {
     status(fixture, node).tasks.into_iter().find(|task| task.kind == kind).unwrap()
 }
 
-/// Has a node do something and waits until it is done.
+/// Runs a repair or verification task to completion.
 fn run(fixture: &mut Fixture, node: u64, admin: Admin) -> Task {
     let kind = if matches!(admin, Admin::Repair(_)) { TaskKind::Repair } else { TaskKind::Verify };
     assert_eq!(fixture.admin(node, admin), Ok(Done::Begun));
@@ -67,7 +67,7 @@ fn repair(fixture: &mut Fixture, node: u64) -> Task {
     run(fixture, node, Admin::Repair(Scope::default()))
 }
 
-/// What nodes have said to compare themselves since the fixture began to listen.
+/// The recorded anti-entropy messages, each with its recipient.
 fn said(fixture: &Fixture) -> Vec<(u64, &Compare)> {
     let compares = fixture.heard.iter().filter_map(|envelope| match &envelope.body {
         Body::Compare(said) => Some((envelope.to.0, said)),
@@ -81,7 +81,7 @@ fn sums(fixture: &Fixture) -> usize {
     said(fixture).iter().map(|(_, said)| sums(said)).sum()
 }
 
-/// The rows whose records have come to a node.
+/// The rows that a node has fetched. Asserts that none was sent twice.
 fn came_to(fixture: &Fixture, node: u64) -> BTreeSet<Row> {
     let mut rows = BTreeSet::new();
     for (to, said) in said(fixture) {
@@ -118,7 +118,7 @@ fn equal_replicas_cost_one_question_and_one_answer() {
     assert_eq!(fixture.counters(1).exchanges, before + 1);
 }
 
-/// A partition of a ring cut into 16 has 2^14 leaves, which are four levels below its root: 16, 16, 16 and 4 sums.
+/// Each of 16 partitions has 2^14 leaves, four levels below its root: 16, 16, 16 and 4 sums.
 #[test]
 fn one_stale_key_among_many_costs_four_questions_of_sums_and_one_record() {
     let mut fixture = quiet(2);
@@ -186,7 +186,7 @@ fn one_missing_key_is_found_by_either_side() {
     }
 }
 
-/// One key of a few dozen, and what each side has of it.
+/// Random keys, each with the record that either replica has.
 fn sides() -> impl Strategy<Value = BTreeMap<u16, (u8, u8)>> {
     proptest::collection::btree_map(0_u16..2_000, (0_u8..3, 0_u8..3), 0..250)
 }
@@ -194,7 +194,7 @@ fn sides() -> impl Strategy<Value = BTreeMap<u16, (u8, u8)>> {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 48, ..ProptestConfig::default() })]
 
-    /// What travels is the difference of the two sets of records, each once; afterwards there is none.
+    /// Exactly the differing records are transferred, each once, and the replicas end up equal.
     #[test]
     fn the_difference_of_the_trees_is_the_difference_of_the_sets(sides in sides(), page in 1_usize..40) {
         let config = Config {
@@ -206,7 +206,7 @@ proptest! {
         let mut fixture = Fixture::configured(2, quorum(2), config);
         let (mut lacking, mut theirs_lacking) = (BTreeSet::new(), BTreeSet::new());
         for (&key, &(left, right)) in &sides {
-            // Zero: nothing; one and two: different records.
+            // 0 means absent. 1 and 2 are different records.
             let name = format!("key-{key}");
             for (node, what) in [(1, left), (2, right)] {
                 if what > 0 {
@@ -247,7 +247,6 @@ fn what_two_sides_have_each_alone_is_on_both_after_an_interval() {
     assert!(rounds.iter().all(|round| round.partitions == 16 && round.ended_ms_ago.is_some()));
 }
 
-/// A node that was cut off holds less than the others when it is back, and nobody kept hints for it.
 #[test]
 fn a_node_that_has_joined_is_compared_in_turn_like_the_others() {
     let mut fixture = with_interval(3, 2_000);
@@ -280,7 +279,7 @@ fn a_node_that_returns_is_compared_at_once() {
     assert_equal(&fixture, &[1, 2, 3]);
 }
 
-/// A leaf that is not the sum of its rows differs for ever. Were both sides to invite each other to it, they would never rest.
+/// A leaf that does not match its rows differs forever. Mutual invitations would loop on it.
 #[test]
 fn what_goes_on_differing_is_looked_at_once_in_an_interval() {
     let mut fixture = with_interval(2, 10_000);
@@ -316,7 +315,7 @@ fn a_verification_mends_leaves_and_refills_what_is_damaged() {
     assert_eq!((again.records, again.damaged, again.leaves_mended), (100, 0, 0));
 }
 
-/// With two of three owners gone nobody can say what was acknowledged: a damaged record stays as it is, and is told of.
+/// One intact owner of three may lack acknowledged writes, so the corrupt record is only reported.
 #[test]
 fn what_nobody_can_refill_is_counted_and_left_as_it_is() {
     let mut fixture = quiet(3);
@@ -330,7 +329,7 @@ fn what_nobody_can_refill_is_counted_and_left_as_it_is() {
     assert!(fixture.store(2).damaged.contains(&row));
 }
 
-/// Pages end between leaves: one that is longer than a page is judged all the same, and the empty ones around it.
+/// Pages end at leaf boundaries. Leaves larger than a page, and empty ones, must still be checked.
 #[test]
 fn a_verification_judges_every_leaf_whatever_the_pages() {
     let mut fixture = quiet(2);
@@ -422,7 +421,7 @@ fn a_second_task_of_a_kind_waits_for_the_first_to_end() {
         matches!(&answers[1], Err(Failure::Conflict { reason }) if reason.starts_with("a repair is already running")),
         "{answers:?}"
     );
-    // One that does not answer is called down, and is left out.
+    // The silent peer is marked down and skipped.
     fixture.pass(10_000);
     let ended = task(&mut fixture, 1, TaskKind::Repair);
     assert_eq!((ended.total, ended.done), (32, 16));
@@ -432,7 +431,7 @@ fn a_second_task_of_a_kind_waits_for_the_first_to_end() {
     assert_eq!(repair(&mut fixture, 1).done, 32);
 }
 
-/// A damaged record at the other side cannot be had from it: everything else of the partition is.
+/// The rest of the partition is fetched even if the peer cannot read one record.
 #[test]
 fn a_damaged_record_does_not_hold_its_neighbours_up() {
     let mut fixture = quiet(2);

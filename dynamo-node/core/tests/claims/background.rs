@@ -26,7 +26,7 @@ fn fill(fixture: &mut Fixture) {
     (0..KEYS).for_each(|key| _ = fixture.put(1, &format!("key-{key}"), "value"));
 }
 
-/// The gets at the first two nodes.
+/// The read load on the first two nodes.
 #[derive(Clone, Copy, PartialEq)]
 enum Load {
     None,

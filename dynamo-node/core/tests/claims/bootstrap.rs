@@ -10,7 +10,7 @@ use shared::quorum::Quorum;
 use shared::token::Partitions;
 use shared::wire::admin::{Admin, Done, Init, InitMember};
 
-/// What node 3 heard while its cluster was founded: the question, and the state. Then it is made to wait again, by itself.
+/// Captures the two bootstrap requests to node 3, then wipes and isolates it so that they can be replayed.
 fn waiting_again() -> (Fixture, Envelope, Envelope) {
     let mut fixture = Fixture::of(3);
     let heard = |wanted: fn(&Body) -> bool| {
@@ -27,16 +27,15 @@ fn waiting_again() -> (Fixture, Envelope, Envelope) {
     (fixture, ask, adopt)
 }
 
-/// The state that a founder sends, as another member would gossip it.
+/// Converts the initiator's metadata message into gossip from another member.
 fn gossiped(adopt: &Envelope) -> Envelope {
     let Body::Founding(Founding::Adopt { declared, .. }) = &adopt.body else { panic!("{adopt:?}") };
     let delta = Delta { declared: Some(std::sync::Arc::new(Declared::clone(declared))), actors: Vec::new() };
     Envelope { from: NodeId(2), body: Body::Delta(delta), ..adopt.clone() }
 }
 
-/// Gossip overtook the founder. The third node of a cluster that was founded this moment took itself for one that had been
-/// wiped: killed right after, it wanted to be compared with both others before anything it said would count, and
-/// when one of them died reads were refused.
+/// A new node that took its first metadata from gossip would consider itself wiped. After a restart it would
+/// need both peers to catch up, so one failure would block reads.
 #[test]
 fn gossip_that_overtakes_the_founder_does_not_make_a_new_node_a_wiped_one() {
     let (mut fixture, ask, adopt) = waiting_again();
@@ -57,7 +56,7 @@ fn a_promise_to_a_founder_that_died_ends_and_gossip_brings_the_state() {
     assert_eq!(fixture.lacks_data(3), Some(true), "nobody can tell it from a wiped one any more");
 }
 
-/// The administrator reaches everybody, and the nodes do not reach each other.
+/// The administrator can reach all nodes, but two of them cannot reach each other.
 #[test]
 fn a_founder_names_whom_it_does_not_reach_and_a_corrected_attempt_is_taken_at_once() {
     let mut fixture = Fixture::of(3);

@@ -1,5 +1,4 @@
-//! Bytes from outside: whatever they are, decoders give a message or an error, and a node that is handed such a message goes
-//! on serving.
+//! Decoders return a message or an error for any input, and no decoded message stops a node from serving.
 
 use crate::fixture::Fixture;
 use dynamo_core::message::{Body, Envelope};
@@ -13,7 +12,7 @@ use shared::wire::look::Look;
 use shared::wire::rpc::{Request, Response, Verb};
 use shared::wire::update::{Operation, Update};
 
-/// Everything that was said while a cluster was founded, written to, split, healed, and restarted.
+/// Collects sample messages from a bootstrap, writes, an outage and a restart.
 fn overheard() -> Vec<Envelope> {
     let mut fixture = Fixture::of(5);
     let owners = fixture.owners("cart");
@@ -32,7 +31,7 @@ fn overheard() -> Vec<Envelope> {
     let kinds = |body: &Body| std::mem::discriminant(body);
     let mut heard = std::mem::take(&mut fixture.heard);
     heard.sort_by_key(|envelope| format!("{:?}", kinds(&envelope.body)));
-    // A few of each kind are as good as thousands of pings.
+    // Keep only a few of each kind, since most are pings.
     let mut kept: Vec<Envelope> = Vec::new();
     for envelope in heard {
         let alike = kept.iter().filter(|other| kinds(&other.body) == kinds(&envelope.body)).count();
@@ -66,7 +65,7 @@ fn a_truncated_message_is_refused_at_every_length() {
     }
 }
 
-/// A peer with a valid certificate and a broken program: its messages decode, and say anything at all.
+/// Models an authenticated but buggy peer, whose messages decode but have arbitrary contents.
 #[test]
 fn a_node_goes_on_serving_whatever_a_peer_says() {
     let overheard = overheard();
@@ -84,7 +83,7 @@ fn a_node_goes_on_serving_whatever_a_peer_says() {
             let at = usize::try_from(noise).unwrap() % changed.len();
             changed[at] ^= u8::try_from(noise >> 40 & 0xff).unwrap() | 1;
             if let Ok(mut envelope) = wire::decode::<Envelope>("envelope", &changed) {
-                // Another declared state would be a lie of an administrator, not noise on a wire.
+                // Metadata from a member is trusted, so corrupting it is out of scope.
                 if matches!(envelope.body, Body::Founding(_) | Body::Delta(_)) {
                     continue;
                 }
@@ -113,7 +112,7 @@ proptest! {
         let _ = wire::decode::<Declared>("state", &bytes);
     }
 
-    /// A sequence that claims four thousand million elements takes no more memory than its bytes.
+    /// A sequence that claims four billion elements must not allocate more than its input.
     #[test]
     fn a_length_is_not_believed(tail in proptest::collection::vec(any::<u8>(), 0..8)) {
         let claimed = [&[0xff, 0xff, 0xff, 0xff, 0x0f][..], &tail].concat();

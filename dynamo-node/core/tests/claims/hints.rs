@@ -1,5 +1,4 @@
-//! What administrators can do with hints: see them, have them sent home, and give up those whose owner is away, without
-//! breaking what was promised.
+//! Listing, sending and dropping hints as an administrator, without losing acknowledged writes.
 
 use crate::fixture::{Fixture, How};
 use shared::error::Failure;
@@ -15,7 +14,7 @@ fn hints(fixture: &mut Fixture, node: u64) -> HintsView {
     }
 }
 
-/// Gives up what a node keeps for another, and waits until that is over.
+/// Drops the hints that `node` holds for `owner`, and waits for the result.
 fn drop(fixture: &mut Fixture, node: u64, owner: u64, accepts_loss: bool) -> HintDrop {
     let asked = Admin::DropHints { owner: NodeId(owner), accepts_loss };
     assert_eq!(fixture.admin(node, asked), Ok(Done::Begun));
@@ -30,7 +29,8 @@ fn drop(fixture: &mut Fixture, node: u64, owner: u64, accepts_loss: bool) -> Hin
     panic!("it does not end");
 }
 
-/// A key whose first owner is that node, and a fallback that keeps hints for it. Five nodes, the owner is down.
+/// Stops `owner` in a five-node cluster, and writes a key whose first owner it is. Returns the key and the
+/// fallback with the hint.
 fn hinted(fixture: &mut Fixture, owner: u64) -> (String, u64) {
     let mut keys = (0..1_000).map(|number| format!("cart:{number}"));
     let key = keys.find(|key| fixture.owners(key)[0] == owner).unwrap();
@@ -70,8 +70,8 @@ fn what_is_kept_is_told_and_goes_home_when_it_is_sent() {
     assert!(hints(&mut fixture, keeper).kept.is_empty());
 }
 
-/// The fallback's hint is one of the W copies that were promised; a second owner may have missed the write. Giving the hint
-/// up hands it to that owner first.
+/// The hint is one of the W acknowledged copies, and a second owner may have missed the write. So it goes to
+/// that owner before it is dropped.
 #[test]
 fn a_hint_is_given_up_once_w_of_the_other_owners_have_it() {
     let mut fixture = Fixture::of(5);
@@ -107,7 +107,7 @@ fn a_hint_stays_where_too_few_confirm_it_unless_its_loss_is_accepted_and_no_owne
     fixture.pass(6_000);
     let third = fixture.owners(&key)[2];
     fixture.split(keeper, third);
-    // It is not called down yet: its confirmation is waited for in vain.
+    // The third owner is not marked down yet, so the drop times out waiting for it.
     let late = drop(&mut fixture, keeper, 1, false);
     assert_eq!((late.forgotten, late.stays), (0, 1), "{late:?}");
     assert!(late.reason.is_some());
@@ -125,7 +125,8 @@ fn a_hint_stays_where_too_few_confirm_it_unless_its_loss_is_accepted_and_no_owne
     );
 }
 
-/// The object under one of the marks cannot be read. It is refilled from its other owners, and the rest does not wait for it.
+/// The row behind one mark is corrupt. It is repaired from its other owners, without delaying the other
+/// hints.
 #[test]
 fn a_damaged_object_does_not_hold_up_what_is_kept_for_an_owner() {
     let mut fixture = Fixture::of(3);
@@ -146,7 +147,7 @@ fn a_damaged_object_does_not_hold_up_what_is_kept_for_an_owner() {
     assert!(absent.is_ok(), "the \"not found\" of the owner that is back counts: {absent:?}");
 }
 
-/// The owner that is back cannot take its hint in, since what it has of the row is damaged.
+/// The returning owner cannot merge the hint until its corrupt row is repaired.
 #[test]
 fn a_damaged_object_at_an_owner_that_is_back_does_not_keep_its_hint_from_going_home() {
     let mut fixture = Fixture::of(3);
@@ -166,7 +167,8 @@ fn a_damaged_object_at_an_owner_that_is_back_does_not_keep_its_hint_from_going_h
     assert!(absent.is_ok(), "its \"not found\" counts: {absent:?}");
 }
 
-/// A fallback's hint was a replica, and is damaged. While its owner is away it goes only if an administrator accepts the loss.
+/// A fallback's hint is a replica. While its owner is down, a corrupt one is dropped only if an administrator
+/// accepts the loss.
 #[test]
 fn a_damaged_hint_stays_unless_its_loss_is_accepted() {
     let mut fixture = Fixture::of(5);
@@ -182,7 +184,8 @@ fn a_damaged_hint_stays_unless_its_loss_is_accepted() {
     assert_eq!(fixture.hints(keeper, 1), 0);
 }
 
-/// When its owner is back, all owners together have what was acknowledged, but for what only the hint held.
+/// Once the owner is back, the owners together have every acknowledged write, except any that only the hint
+/// held.
 #[test]
 fn a_damaged_hint_is_refilled_from_the_owners_and_goes_home() {
     let mut fixture = Fixture::of(5);

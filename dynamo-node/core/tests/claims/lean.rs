@@ -1,4 +1,4 @@
-//! Lean gets: a busy node asks R owners, and the others when there is a reason to.
+//! Hedged reads: a busy node queries R owners, and the others only when needed.
 
 use dynamo_core::config::Config;
 use dynamo_core::message::Body;
@@ -8,7 +8,7 @@ use crate::fixture::laying::record_of;
 use crate::fixture::requests::texts;
 use crate::fixture::{Fixture, How};
 
-/// Three nodes that are always busy enough, with one key.
+/// Three nodes that always hedge reads, with one key.
 fn lean() -> Fixture {
     let config = Config { lean_from_gets_per_second: 0, ..Config::default() };
     let mut fixture = Fixture::configured(3, Quorum::DEFAULT, config);
@@ -17,12 +17,12 @@ fn lean() -> Fixture {
     fixture
 }
 
-/// Goes on to this one of every sixteen milliseconds; at 0 everybody is asked.
+/// Advances to this offset in the 16 ms sampling cycle. At offset 0, gets query all owners.
 fn go_to(fixture: &mut Fixture, ms: u64) {
     fixture.now_ms = (fixture.now_ms + 1).next_multiple_of(16) + ms;
 }
 
-/// What a get through the first node finds, and whom it asks.
+/// Reads through node 1. Returns the values and the peers queried.
 fn get(fixture: &mut Fixture) -> (Vec<String>, Vec<u64>) {
     fixture.heard.clear();
     let found = fixture.get(1, "cart");
@@ -30,7 +30,7 @@ fn get(fixture: &mut Fixture) -> (Vec<String>, Vec<u64>) {
     (found, reads.map(|said| said.to.0).collect())
 }
 
-/// The one that a get asks, and the spare.
+/// The peer that a get queries first, and the hedge target.
 fn asked_and_spare(fixture: &mut Fixture) -> (u64, u64) {
     let (found, asked) = get(fixture);
     assert_eq!((found, asked.len()), (vec!["milk".to_owned()], 1));

@@ -1,4 +1,4 @@
-//! What a node makes of a store that has lost data.
+//! A node's handling of data loss in its store.
 
 use crate::fixture::requests::texts;
 use crate::fixture::{Fixture, How};
@@ -15,7 +15,8 @@ use shared::id::{Boot, ClusterId, NodeId};
 use shared::quorum::Quorum;
 use shared::wire::cluster::Program;
 
-/// The store tells of the loss until something is kept after it, so that has to say that data is lacking, and votes.
+/// The store reports the loss only until the node state is next written, so that write must record both lost
+/// data and lost votes.
 #[test]
 fn what_is_kept_first_after_lost_data_says_all_that_follows_from_it() {
     let kept = Fixture::of(3).backup(3).kept;
@@ -39,7 +40,8 @@ fn what_is_kept_first_after_lost_data_says_all_that_follows_from_it() {
     assert!(first.lacks_data && first.memory.is_some(), "{first:?}");
 }
 
-/// A damaged block takes records out of a running store. They are no absence, whoever is asked, and come back by themselves.
+/// A corrupt block removes records from a running store. They must never read as "not found", and are
+/// repaired automatically.
 #[test]
 fn records_that_a_running_store_loses_are_no_absence_and_are_refilled() {
     let mut fixture = Fixture::of(3);
@@ -67,7 +69,8 @@ fn records_that_a_running_store_loses_are_no_absence_and_are_refilled() {
     assert_eq!(fixture.get_with(3, &keys[7], &alone).map(|got| texts(&got)), Ok(vec!["milk".to_owned()]));
 }
 
-/// Found by the simulator: a wiped node was compared with the one owner in reach, which could not read the key, and said "not found".
+/// A wiped node must not answer "not found" after repairing from the only reachable owner, if that owner
+/// could not read the key.
 #[test]
 fn a_comparison_with_an_owner_that_cannot_read_a_record_proves_no_absence() {
     let mut fixture = Fixture::with(3, Quorum::new(3, 1, 3).unwrap());

@@ -1,5 +1,5 @@
-//! What the core does, claim by claim: the paper's, the rules', an administrator's. One program, since each would bring along a
-//! fixture of its own and take as long to build as all of them.
+//! Protocol tests of the paper's claims, the safety rules and admin operations. They share one binary,
+//! because each separate one would compile the fixture again.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic in a test is a finding")]
 

@@ -1,4 +1,4 @@
-//! What administrators declare for the whole cluster while it runs, and a node that is told to leave its work to others.
+//! Online changes of cluster settings, certificate revocation, and draining.
 
 use crate::fixture::{Fixture, How};
 use dynamo_core::message::Body;
@@ -80,7 +80,7 @@ fn a_revoked_certificate_is_part_of_the_state_for_good_and_nobody_revokes_his_ow
         assert_eq!(revoked.len(), 1, "node {node}");
         assert_eq!((revoked[0].serial.as_str(), revoked[0].by.as_str()), ("0abc", "admin"));
     }
-    // The administrator of the fixture has the certificate 01.
+    // 01 is the serial number of the administrator's own certificate.
     for wrong in ["01", "", "xyz", "0ABC"] {
         let refused = fixture.admin(1, revoke(wrong));
         assert!(matches!(&refused, Err(Failure::Refused { .. })), "{wrong}: {refused:?}");
@@ -112,7 +112,7 @@ fn a_draining_node_hands_requests_on_and_is_as_safe_as_before() {
     assert_eq!((after.puts, after.gets), (before.puts, before.gets), "others coordinated");
     assert!(fixture.heard_of(|body| matches!(body, Body::Forward { .. })) >= 2);
 
-    // Nobody else is left: it does everything itself.
+    // With no other node left, the draining node coordinates.
     fixture.stop(2);
     fixture.stop(3);
     fixture.pass(6_000);

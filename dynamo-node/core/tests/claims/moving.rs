@@ -1,4 +1,4 @@
-//! Members that come back under other addresses: they say where they are, and the declared state follows.
+//! Members that restart at a new address advertise it, and the metadata is updated.
 
 use std::net::SocketAddr;
 

@@ -1,4 +1,4 @@
-//! What comes by the page: the keys of several partitions, the conflict index, and what was set aside.
+//! Pagination of key listings, the conflict index and the quarantine.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -34,7 +34,7 @@ fn quarantine(fixture: &mut Fixture, node: u64, limit: u32) -> QuarantinePage {
     }
 }
 
-/// Each of these keys has two values that nobody has seen together.
+/// Gives each of these keys two siblings.
 fn with_conflicts(keys: &[&str]) -> Fixture {
     let mut fixture = Fixture::of(3);
     for key in keys {
@@ -107,7 +107,7 @@ fn a_small_bucket_among_many_other_keys_is_listed_whole_in_short_reads() {
     }
     assert_eq!(fixture.pages(1).iter().max(), Some(&128));
 
-    // As release 0.1 asks.
+    // The request of release 0.1.
     let mut found = Vec::new();
     for partition in (0..8).map(PartitionId) {
         let mut next = Some(None);
@@ -165,8 +165,8 @@ fn pages_of_one_end_with_the_last_conflict_and_skip_none() {
     assert_eq!(asked.after, None);
 }
 
-/// A member was away, so that what had expired was not reaped. Whoever resolved until nothing was listed never came to an end: readers found
-/// one value, and there was nothing to resolve.
+/// Expired siblings are not purged while a member is down. If they were listed, a loop that resolves
+/// conflicts until none is left would never end.
 #[test]
 fn what_readers_find_no_conflict_in_is_not_listed() {
     let mut fixture = Fixture::of(4);
@@ -184,7 +184,7 @@ fn what_readers_find_no_conflict_in_is_not_listed() {
     assert_eq!(listed(&mut fixture), 0);
 }
 
-/// The conflict index of a node is what it answers for: what was copied to it and belongs to others is theirs to tell of.
+/// A node lists conflicts only in partitions that it owns, not in old copies.
 #[test]
 fn only_owners_tell_of_a_conflict() {
     let mut fixture = Fixture::of(5);

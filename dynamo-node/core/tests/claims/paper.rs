@@ -71,8 +71,8 @@ fn s4_3_preference_lists_hold_distinct_nodes() {
     }
 }
 
-/// §4.4: "a put() call may return to its caller before the update has been applied at all the replicas", and the get that
-/// follows sees it all the same when R+W>N.
+/// §4.4: "a put() call may return to its caller before the update has been applied at all the replicas". With
+/// R+W>N, the next get still sees it.
 #[test]
 fn s4_4_a_get_after_a_put_sees_it_though_a_replica_lags() {
     let mut fixture = Fixture::of(3);
@@ -97,8 +97,8 @@ fn s4_4_concurrent_writes_are_both_kept() {
     assert_eq!(fixture.get(3, "cart"), ["eggs", "milk"]);
 }
 
-/// §4.4: "returns a list of objects": people count them, so a new one stands behind those that they have seen, whoever
-/// coordinated it.
+/// §4.4: "returns a list of objects". Users refer to siblings by position, so a new one comes last,
+/// regardless of its coordinator.
 #[test]
 fn s4_4_siblings_are_told_in_the_order_in_which_they_were_written() {
     let mut fixture = Fixture::of(3);
@@ -205,7 +205,7 @@ fn s4_5_r_and_w_are_met_or_the_request_fails() {
     assert_eq!(texts(&got), ["bread", "milk"], "the refused write left nothing behind");
 }
 
-/// §4.5: zero and more than N are no quorum.
+/// §4.5: R and W must be between 1 and N.
 #[test]
 fn s4_5_r_and_w_out_of_range_are_refused() {
     let mut fixture = Fixture::of(3);
@@ -216,8 +216,8 @@ fn s4_5_r_and_w_out_of_range_are_refused() {
     }
 }
 
-/// §4.5: a read gathers "all existing versions of data for that key from the N highest-ranked reachable nodes"; those that
-/// hold the same answer without sending the value again (rule P10).
+/// §4.5: a read gathers "all existing versions of data for that key from the N highest-ranked reachable
+/// nodes". Replicas with the coordinator's record omit the value (rule P10).
 #[test]
 fn s4_5_replicas_that_agree_do_not_send_the_value() {
     let mut fixture = Fixture::of(3);
@@ -282,8 +282,8 @@ fn s4_6_with_three_nodes_the_coordinator_keeps_the_hint() {
     assert_eq!(fixture.hints(1, 3), 0);
 }
 
-/// §4.6: "a write is accepted as long as a single node in the system is capable of receiving the write": with no owner in
-/// reach a fallback mints, and what it took reaches the owners when they are back.
+/// §4.6: "a write is accepted as long as a single node in the system is capable of receiving the write". With
+/// no owner reachable, a fallback creates the version and hands it off later.
 #[test]
 fn s4_6_a_write_is_taken_with_no_owner_in_reach() {
     let mut fixture = Fixture::of(6);
@@ -317,14 +317,14 @@ fn s5_a_stale_replica_is_repaired_by_a_read() {
     assert_eq!(fixture.object(3, "cart"), fixture.object(1, "cart"));
 }
 
-/// Rule P7: a replica that missed writes while it was away does not make them "not found".
+/// Rule P7: a replica that missed writes while it was down must not cause a "not found".
 #[test]
 fn p7_a_restarted_replica_s_not_found_does_not_count_until_it_was_compared() {
     let mut fixture = Fixture::of(3);
     fixture.stop(3);
     fixture.pass(6_000);
     fixture.put(1, "cart", "milk");
-    // The one that kept the hint is gone, so nothing is delivered; the other owner is there to compare with.
+    // The write must be readable through node 3 immediately, and after the hint's holder stops.
     fixture.start(3);
     assert_eq!(fixture.get(3, "cart"), ["milk"]);
     fixture.pass(4_000);
@@ -332,7 +332,7 @@ fn p7_a_restarted_replica_s_not_found_does_not_count_until_it_was_compared() {
     assert_eq!(fixture.get(3, "cart"), ["milk"]);
 }
 
-/// Rule P7, when only such answers are left: the reply says so rather than "not found".
+/// Rule P7: if no replica has caught up, the read fails instead of returning "not found".
 #[test]
 fn p7_a_lone_uncompared_replica_says_that_it_does_not_know() {
     let mut fixture = Fixture::of(3);
@@ -357,7 +357,7 @@ fn p7_a_lone_uncompared_replica_says_that_it_does_not_know() {
     );
 }
 
-/// Rule P7 after a wipe: none of the node's answers count until it was refilled by enough others.
+/// Rule P7: after a wipe, no response counts until the node has rebuilt from enough owners.
 #[test]
 fn p7_a_wiped_node_is_refilled_before_its_answers_count() {
     let mut fixture = Fixture::of(3);
@@ -374,9 +374,8 @@ fn p7_a_wiped_node_is_refilled_before_its_answers_count() {
     assert_eq!(fixture.get(3, "key-0"), ["milk"]);
 }
 
-/// The simulator's seed 2146: a wiped node crashed before it was refilled. At its next start it found a store that looked
-/// whole, compared with one owner as a node may that lost nothing, and then answered "not found" for what it had once
-/// acknowledged. That it lacks data is now kept with the declared state until it is refilled.
+/// A half-rebuilt store looks intact after a crash. Unless the loss is persisted, the node catches up from
+/// only one owner, and answers "not found" for a write that it acknowledged (simulator seed 2146).
 #[test]
 fn p7_a_wiped_node_that_crashes_before_it_is_refilled_still_knows_that_it_lost_data() {
     let mut fixture = Fixture::of(3);
@@ -404,8 +403,8 @@ fn p7_a_wiped_node_that_crashes_before_it_is_refilled_still_knows_that_it_lost_d
     assert_eq!(fixture.get(3, "cart"), ["milk"]);
 }
 
-/// The simulator's seed 31163: a restarted node compared itself with one that had been wiped. Neither held what the third
-/// knew, so that they were equal, and the restarted one's "not found" counted.
+/// A restarted node and a wiped one can match while both lack a write. That must not complete catch-up
+/// (simulator seed 31163).
 #[test]
 fn p7_being_equal_to_a_wiped_node_proves_nothing() {
     let mut fixture = Fixture::of(3);
@@ -415,7 +414,7 @@ fn p7_being_equal_to_a_wiped_node_proves_nothing() {
     [1, 2, 3].into_iter().for_each(|node| fixture.stop(node));
     fixture.wipe(1);
     fixture.heal();
-    // What 1 and 3 kept for 2 is out of the way: 1 was wiped, and 3 stays down.
+    // No hint can reach node 2: node 1 was wiped, and node 3 stays down.
     fixture.start(2);
     fixture.start(1);
     fixture.pass(6_000);
@@ -426,8 +425,8 @@ fn p7_being_equal_to_a_wiped_node_proves_nothing() {
     assert_eq!(fixture.get(2, "cart"), ["milk"]);
 }
 
-/// A comparison asked for a whole page of records at once: with large values the answer outgrew the longest frame, never
-/// arrived, and the node was never refilled.
+/// A page bounded only by its row count could exceed the maximum frame size, and the rebuild would never
+/// finish.
 #[test]
 fn p7_a_wiped_node_is_refilled_with_large_values_in_messages_that_fit_a_frame() {
     let mut fixture = Fixture::of(3);
@@ -465,8 +464,8 @@ fn p3_a_retried_put_leaves_one_write() {
     assert_eq!(fixture.counters(2).duplicate_requests, 1);
 }
 
-/// A put's answer covers the write and what its writer had seen. Were it to cover siblings that the writer never read, the
-/// next put with it would silently replace them. The simulator's chained clients did so without any fault.
+/// A put's returned context covers only that write and its own context. If it covered unread siblings, the
+/// next put would silently replace them.
 #[test]
 fn a_put_beside_unseen_siblings_gives_no_context_to_replace_them_with() {
     let mut fixture = Fixture::of(3);
@@ -479,7 +478,7 @@ fn a_put_beside_unseen_siblings_gives_no_context_to_replace_them_with() {
     assert_eq!(fixture.get(3, "cart"), ["eggs", "oat milk"]);
 }
 
-/// A delete is a write that saw what it deletes; what was written beside it stays.
+/// A delete removes only the versions in its context. Concurrent writes survive.
 #[test]
 fn a_delete_hides_what_it_saw_and_nothing_else() {
     let mut fixture = Fixture::of(3);
@@ -493,8 +492,8 @@ fn a_delete_hides_what_it_saw_and_nothing_else() {
     assert_eq!(fixture.get(1, "cart"), ["-"]);
 }
 
-/// Somebody deleted a key and wrote it again, without reading in between: that is no conflict, since there was nothing to read.
-/// Until the deletion was reaped, scripts got two siblings, one of them the deletion.
+/// A blind write after a delete is not a conflict, since there was no value to read. The tombstone must not
+/// remain as its sibling.
 #[test]
 fn what_is_written_after_a_deletion_stands_alone() {
     let mut fixture = Fixture::of(3);
@@ -508,7 +507,6 @@ fn what_is_written_after_a_deletion_stands_alone() {
     assert_eq!(fixture.get(1, "cart"), ["eggs", "tea"], "there was a value, and it was not read");
 }
 
-/// A value with a time to live hides when it is over, on every replica alike.
 #[test]
 fn an_expired_value_is_not_found() {
     let mut fixture = Fixture::of(3);
@@ -519,15 +517,14 @@ fn an_expired_value_is_not_found() {
     assert!(fixture.get(2, "session").is_empty());
 }
 
-/// Two of three nodes were killed a moment before a read: it waited for them until its deadline, long after they had been
-/// called down.
+/// The read fails as soon as the two stopped nodes are marked down, not at its deadline.
 #[test]
 fn a_read_does_not_wait_for_nodes_that_are_down_by_now() {
     let mut fixture = Fixture::of(3);
     fixture.put(1, "cart", "milk");
     fixture.stop(2);
     fixture.stop(3);
-    // Suspected, and asked all the same.
+    // The nodes are now suspect, so they are still queried.
     fixture.pass(3_000);
     let failure = fixture.get_with(1, "cart", &How::default()).unwrap_err();
     assert_eq!(failure, Failure::QuorumNotMet { needed: 2, reached: 1, uncompared: 0 });

@@ -1,4 +1,4 @@
-//! A node that was kept from its work for a while, by a busy machine or a long computation, goes on where it was.
+//! A node resumes its operations after a pause, such as one caused by an overloaded machine.
 
 use crate::fixture::Fixture;
 use dynamo_core::message::{Body, Envelope};
@@ -7,8 +7,8 @@ use shared::key::Key;
 use shared::wire::client::Get;
 use shared::wire::rpc::{Answer, Verb};
 
-/// One owner has placed the partition otherwise, and another is silent: both are to be asked again. A coordinator that looked at its
-/// clock late, when both were due, took that for a mistake of its own, and failed the read.
+/// One owner rejects the placement version and another is silent. After a pause both retries are due at once,
+/// which must not fail the read.
 #[test]
 fn a_read_whose_coordinator_was_held_up_asks_again_and_is_answered() {
     let mut fixture = Fixture::of(3);

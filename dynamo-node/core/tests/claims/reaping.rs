@@ -1,4 +1,4 @@
-//! What was deleted goes, and does not come back (rule P9); clocks stay short (rule P6).
+//! Tombstones are purged without resurrecting values (rule P9), and vector clocks stay bounded (rule P6).
 
 use crate::fixture::requests::texts;
 use crate::fixture::{Fixture, How};
@@ -10,7 +10,7 @@ use shared::wire::repair::Reaping;
 
 const REAPED_MS: u64 = 30_000;
 
-/// A cluster that reaps soon.
+/// A cluster with short purge intervals.
 fn stage_of(nodes: u64) -> Fixture {
     let config = Config {
         reap_interval_ms: 1_000,
@@ -67,8 +67,8 @@ fn an_expired_value_is_reaped_like_a_deleted_one() {
     assert!(holders(&fixture, 3, "session").is_empty());
 }
 
-/// Every login wrote a session without having read, in a bucket with a time to live. What had expired stayed a sibling as long as another
-/// lived: the sixty-fifth login was refused, and a conflict was listed where readers found one value.
+/// Each login is a blind write with a TTL. Expired siblings of a live value must neither count towards the
+/// limit of 64 nor stay listed as conflicts.
 #[test]
 fn what_has_expired_beside_others_takes_no_room_and_goes() {
     let mut fixture = stage_of(3);
@@ -86,7 +86,8 @@ fn what_has_expired_beside_others_takes_no_room_and_goes() {
     }
 }
 
-/// The clock of the node that leads was a minute ahead. It wanted more to go than the others' clocks allowed, and nothing went at all.
+/// The leader's clock is a minute ahead, so it proposes more than the others agree to. The common part must
+/// still be purged.
 #[test]
 fn what_has_expired_by_all_clocks_goes_whichever_is_ahead() {
     let mut fixture = stage_of(3);
@@ -105,7 +106,7 @@ fn one_absent_member_holds_reaping_up_and_status_names_it() {
     let mut fixture = stage_of(4);
     fixture.put(1, "cart", "milk");
     fixture.delete(1, "cart");
-    // Not even an owner: whoever is away may keep a hint.
+    // Even a non-owner blocks purging, since it may hold a hint.
     let owners = fixture.owners("cart");
     let away = (1..=4).find(|node| !owners.contains(node)).unwrap();
     fixture.stop(away);
@@ -150,7 +151,7 @@ fn a_value_that_a_hint_keeps_is_not_back_after_its_key_was_deleted_and_reaped() 
     fixture.pass(6_000);
     fixture.put(owners[0], "cart", "milk");
     assert!((1..=5).any(|node| fixture.hints(node, absent) > 0), "somebody keeps it for {absent}");
-    // The owner is back, but cannot be reached by whoever keeps its hint.
+    // The owner returns, but is cut off from the fallback that holds its hint.
     let keeper = (1..=5).find(|&node| fixture.hints(node, absent) > 0).unwrap();
     fixture.split(keeper, absent);
     fixture.start(absent);
@@ -166,8 +167,8 @@ fn a_value_that_a_hint_keeps_is_not_back_after_its_key_was_deleted_and_reaped() 
     }
 }
 
-/// A cluster whose third node was this moment started with an older copy of its disk: "cart" was deleted and reaped since. And two
-/// keys with the value "soap" that it has in common with the others: one in the partition of "cart", and one that lies apart.
+/// Restarts node 3 from a disk copy that predates the deletion and purge of "cart". Also returns two keys
+/// with the value "soap" on all nodes: one in the partition of "cart", and one in another.
 fn brought_back() -> (Fixture, String, String) {
     let mut fixture = stage_of(3);
     fixture.put(1, "cart", "milk");
@@ -232,7 +233,7 @@ fn a_read_does_not_count_a_store_that_was_brought_back_from_a_copy() {
     fixture.pass(REAPED_MS);
     fixture.stop(3);
     fixture.restore(3, old);
-    // It is asked before it has compared itself with anyone.
+    // Read before node 3 has completed any exchange.
     fixture.split(3, 2);
     fixture.start(3);
     fixture.settle();
@@ -243,12 +244,12 @@ fn a_read_does_not_count_a_store_that_was_brought_back_from_a_copy() {
     }
 }
 
-/// It asked the others with the hash of its own record, they answered "the same", and its own record did not count: two had said that
-/// they hold it, nobody had sent it, and the client was told that there is nothing. A cluster on a slow machine did that.
+/// Peers omit the value if it matches the coordinator's hash. The read must return that value even though the
+/// restored coordinator's own response does not count.
 #[test]
 fn what_a_store_that_was_brought_back_from_a_copy_has_in_common_with_the_others_is_read_through_it() {
     let (mut fixture, beside, _) = brought_back();
-    // From the first moment on, before it has found out what it is, until all is well.
+    // Read continuously, from before the restore is detected until the rebuild ends.
     let (how, mut answers) = (How { r: Some(2), ..How::default() }, 0);
     for _ in 0..REAPED_MS / 50 {
         if let Ok(got) = fixture.get_with(3, &beside, &how) {
@@ -260,9 +261,8 @@ fn what_a_store_that_was_brought_back_from_a_copy_has_in_common_with_the_others_
     assert!(answers > 0);
 }
 
-/// A put through a restored node was refused as too old by the others, for whose sake the node set its store aside, with the write
-/// in it, and was refilled. It then sent them what lay there now, which was their own, took their word for it, and told its client
-/// that the write was safe (seed 4995).
+/// Peers reject the put for its old purge epoch, and the coordinator quarantines the write along with its
+/// partition. Resending the rebuilt record must not acknowledge that write (simulator seed 4995).
 #[test]
 fn a_put_through_a_store_that_was_brought_back_from_a_copy_is_acknowledged_only_if_it_is_kept() {
     let (mut fixture, beside, _) = brought_back();
@@ -287,8 +287,7 @@ fn a_put_through_a_store_that_was_brought_back_from_a_copy_is_acknowledged_only_
     }
 }
 
-/// A cluster that looks for what could go in the smallest steps there are, in which so many sessions end after so long, and twenty
-/// carts were deleted.
+/// A cluster that purges one row per batch, with `count` expiring sessions and twenty deleted carts.
 fn sessions_and_deleted_carts(count: usize, time_to_live_ms: u64) -> (Fixture, Vec<String>, Vec<String>) {
     let config = Config { reap_interval_ms: 1_000, reap_after_ms: 8_000, reap_rows: 1, ..Config::default() };
     let mut fixture = Fixture::configured(3, Quorum::DEFAULT, config);
@@ -305,8 +304,8 @@ fn sessions_and_deleted_carts(count: usize, time_to_live_ms: u64) -> (Fixture, V
     (fixture, sessions, carts)
 }
 
-/// The index of what could go names sessions that end tomorrow, too. As many of them as one look took in kept everything behind them
-/// from ever being reaped (seed 6455).
+/// The purge index also lists values that expire in the future. A full page of them must not hide the
+/// tombstones after it (simulator seed 6455).
 #[test]
 fn what_expires_some_day_does_not_keep_what_is_dead_from_being_reaped() {
     let (mut fixture, sessions, carts) = sessions_and_deleted_carts(800, 86_400_000);
@@ -317,12 +316,11 @@ fn what_expires_some_day_does_not_keep_what_is_dead_from_being_reaped() {
     assert!(sessions.iter().all(|session| fixture.get(2, session) == ["token"]));
 }
 
-/// One look's rows had to go before more was looked for: what an owner whose clock was behind did not find expired kept all else
-/// (seed 32105).
+/// Rows that have not expired on one owner's slow clock must not block later batches (simulator seed 32105).
 #[test]
 fn what_one_owner_does_not_agree_on_does_not_keep_the_rest_from_being_reaped() {
     let (mut fixture, sessions, carts) = sessions_and_deleted_carts(60, 1_000);
-    // For the third owner it is yesterday.
+    // Node 3's clock is a day behind.
     fixture.skews_ms.insert(3, -86_400_000);
     fixture.pass(8 * REAPED_MS);
     let left: Vec<&String> = carts.iter().filter(|cart| !holders(&fixture, 3, cart).is_empty()).collect();
@@ -356,7 +354,7 @@ fn clocks_do_not_grow_with_restarts() {
 #[test]
 fn a_clock_that_is_too_long_is_cut_off_and_that_is_counted() {
     let mut fixture = stage_of(4);
-    // While a member is away nothing retires.
+    // Clock entries cannot be retired while a member is down.
     let away = (1..=4).find(|node| !fixture.owners("counter").contains(node)).unwrap();
     fixture.stop(away);
     fixture.pass(6_000);
@@ -382,7 +380,7 @@ fn a_store_brought_back_from_a_copy_that_is_not_behind_in_reaping_lost_data_all_
     let old = fixture.backup(3);
     fixture.start(3);
     fixture.pass(6_000);
-    // Two owners have it, and one of them forgets.
+    // Two owners acknowledge the write, and one of them loses it.
     fixture.split(1, 2);
     fixture.split(2, 3);
     fixture.put(1, "cart", "milk");

@@ -112,7 +112,7 @@ fn a_write_is_resent_with_backoff_and_only_to_silent_replicas_that_it_needs() {
     assert!(answered == 1 && (2..=5).contains(&silent), "{answered} and {silent}");
 }
 
-/// Copies of them would only lengthen the queue.
+/// Resending would only lengthen the queue.
 #[test]
 fn writes_that_are_queued_on_a_slow_link_are_not_resent() {
     let mut fixture = Fixture::of(3);

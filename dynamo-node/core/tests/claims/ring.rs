@@ -133,7 +133,7 @@ fn an_operation_whose_joiner_dies_is_taken_back() {
     assert_all_there(&mut fixture, 2, 40);
 }
 
-/// A joiner's disk was slow. Versions that it was still writing came into force after it had been told that it is a member no more.
+/// Versions that a slow disk is still writing must not take effect after the eviction notice.
 #[test]
 fn who_was_dismissed_brings_nothing_into_force_that_its_disk_had_left_undone() {
     let mut fixture = Fixture::of(3);
@@ -194,8 +194,8 @@ fn a_stale_plan_is_not_committed() {
     assert!(matches!(late, Err(Failure::Conflict { .. })), "one transition at a time: {late:?}");
 }
 
-/// A member died in the middle of a join that it had a part in: the operation could neither end nor be taken back, since copies
-/// waited for it and what was to go back waited for it too, and as long as it stood the dead one could not be removed.
+/// A member dies during a join. Cancellation must not wait for it, because it cannot be removed while the
+/// operation runs.
 #[test]
 fn an_operation_is_taken_back_though_a_member_is_lost() {
     let mut fixture = Fixture::of(4);
@@ -247,7 +247,7 @@ fn a_node_that_flaps_has_to_be_steady_before_it_is_called_up_again() {
     assert_eq!(fixture.cluster(1).ring_version, 1, "the ring has not changed for it");
 }
 
-/// A joiner may stand in for others, too, and what it keeps was acknowledged.
+/// A joiner can be a fallback, so its hints may be acknowledged copies.
 #[test]
 fn a_joiner_hands_on_what_it_keeps_for_others_before_it_is_dismissed() {
     let mut fixture = Fixture::of(4);
@@ -263,7 +263,7 @@ fn a_joiner_hands_on_what_it_keeps_for_others_before_it_is_dismissed() {
     fixture.pass(6_000);
     (0..200).for_each(|key| _ = fixture.put(1, &format!("late-{key}"), "value"));
     assert!(fixture.hints(5, 3) > 0, "it keeps some for the one that is down");
-    // Which is back, out of the joiner's reach.
+    // Node 3 returns, but is cut off from the joiner.
     fixture.split(3, 5);
     fixture.start(3);
     fixture.pass(2_000);
@@ -275,8 +275,8 @@ fn a_joiner_hands_on_what_it_keeps_for_others_before_it_is_dismissed() {
     assert_eq!(status(&mut fixture, 1, 5), Some(Status::Waiting));
 }
 
-/// All three owners have to confirm each write. In the middle of a join a member is lost, and the joiner stands in for it; then the
-/// join is taken back. Gives the joiner, the lost one, the operation, and the keys that were written meanwhile.
+/// With W=3, stops a member during a join so that the joiner becomes its fallback, then cancels the join.
+/// Returns the joiner, the stopped member, the operation and the keys written meanwhile.
 fn a_joiner_that_stands_in_is_taken_back(
     fixture: &mut Fixture,
     members: u64,
@@ -291,7 +291,7 @@ fn a_joiner_that_stands_in_is_taken_back(
     }
     fixture.admin(1, Admin::Pause { pause: true }).unwrap();
     let state = fixture.declared(1).unwrap().state.clone();
-    // One that gave up nothing: all that the joiner was given can go back.
+    // Choose a member that gave up no partition, so that all of the joiner's can move back.
     let settled = &state.transition.as_ref().unwrap().settled;
     let gave = |node| {
         settled.iter().any(|(&at, before)| before.contains(&node) && !state.ring.owners(at).contains(&node))
@@ -299,7 +299,7 @@ fn a_joiner_that_stands_in_is_taken_back(
     let lost = (2..=members).find(|&node| !gave(NodeId(node))).unwrap();
     fixture.stop(lost);
     fixture.pass(6_000);
-    // A partition that is on the move wants the lost one and the joiner both.
+    // Skip moving partitions, whose quorums need both the stopped member and the joiner.
     let rests =
         |key: &String| state.placed(state.partitions.of(fixture.row(key).token())).phase == Phase::Old;
     let late: Vec<String> = (0..60).map(|key| format!("late-{key}")).filter(rests).collect();
@@ -310,7 +310,8 @@ fn a_joiner_that_stands_in_is_taken_back(
     (joiner, lost, operation, late)
 }
 
-/// Nobody else could take what the joiner kept, so that the operation never ended, and the lost member could not be removed.
+/// No other node can accept the joiner's hints. The operation must still end, or the lost member could never
+/// be removed.
 #[test]
 fn a_joiner_that_alone_can_keep_what_was_acknowledged_stays_and_the_lost_member_can_be_removed() {
     let mut fixture = Fixture::with(3, Quorum::new(3, 2, 3).unwrap());
@@ -334,7 +335,7 @@ fn a_joiner_that_alone_can_keep_what_was_acknowledged_stays_and_the_lost_member_
     assert_all_there(&mut fixture, joiner, 40);
 }
 
-/// With a fifth member there is always one that is no owner, and can keep it instead.
+/// With five members, a non-owner is always available to accept the hints.
 #[test]
 fn a_joiner_that_is_taken_back_has_others_stand_in_for_the_lost_member() {
     let mut fixture = Fixture::with(5, Quorum::new(3, 2, 3).unwrap());
@@ -353,8 +354,8 @@ fn a_joiner_that_is_taken_back_has_others_stand_in_for_the_lost_member() {
     }
 }
 
-/// A write was acknowledged by two owners: one is down, and the other, which is to leave with its bad disk, lists the record and cannot
-/// read it. The new owner must not take the partition for complete.
+/// Two owners acknowledged a write. One is down, and the other is leaving and cannot read the record. The new
+/// owner must not consider its transfer complete.
 #[test]
 fn a_new_owner_does_not_take_an_unreadable_record_for_absent() {
     let mut fixture = Fixture::of(4);
@@ -385,7 +386,7 @@ fn a_new_owner_does_not_take_an_unreadable_record_for_absent() {
     assert_eq!(after.siblings.len(), 1, "it came from the one that was down");
 }
 
-/// A wiped node first hears a version from before it had joined, in which it lacks nothing, and is restarted.
+/// A wiped node first receives a version in which it owns nothing yet, and then restarts.
 #[test]
 fn a_wiped_node_that_restarts_on_an_old_version_calls_no_key_absent() {
     let mut fixture = Fixture::of(3);

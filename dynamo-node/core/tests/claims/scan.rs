@@ -67,7 +67,7 @@ fn digests(fixture: &mut Fixture, node: u64) -> BTreeMap<PartitionId, Digest> {
     page.digests.into_iter().map(|digest| (digest.partition, digest)).collect()
 }
 
-/// Loses whatever would bring a replica up to date.
+/// Drops all messages that would update a stale replica.
 fn stop_repairs(fixture: &mut Fixture) {
     fixture.is_lost =
         |body| matches!(body, Body::Replicate(_) | Body::ReplicateEncoded(_) | Body::Compare(_));
@@ -93,7 +93,7 @@ fn a_stale_replica_neither_hides_a_key_nor_lists_a_deleted_one() {
     fixture.stop(1);
     assert_eq!(list(&mut fixture, 3, None).unwrap(), keys);
 
-    // As a client of release 0.2 asks.
+    // The request of a release 0.2 client.
     let partitions = (0..16).map(PartitionId).collect();
     let asked = Verb::Listing(Listing { bucket: fixture.bucket(), partitions, after: None, limit: 100 });
     let Ok(Answer::Listed(page)) = fixture.ask_within(4_000, 3, None, asked) else { panic!("no page") };

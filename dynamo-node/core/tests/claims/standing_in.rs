@@ -1,4 +1,4 @@
-//! Who stands in for owners that are away (Dynamo §4.6), and what that is worth.
+//! How fallbacks are chosen and counted in sloppy quorums (Dynamo §4.6).
 
 use crate::fixture::{Fixture, How};
 use dynamo_core::message::{Body, Envelope};
@@ -13,7 +13,7 @@ fn leave(node: u64) -> Change {
     Change::Leave { node: format!("node-{node}").parse().unwrap() }
 }
 
-/// On how many disks a key is, as an object or as a hint.
+/// Counts the nodes that store a key as an object or a hint.
 fn copies(fixture: &Fixture, nodes: u64, key: &str) -> usize {
     let row = fixture.row(key);
     let is_kept = |node: &u64| {
@@ -23,7 +23,7 @@ fn copies(fixture: &Fixture, nodes: u64, key: &str) -> usize {
     (1..=nodes).filter(|node| fixture.object(*node, key).is_some() || is_kept(node)).count()
 }
 
-/// What is kept for an owner goes home, and is forgotten: the two are one copy, whoever of them was the quicker.
+/// The hint is deleted after delivery, so the two are one copy, whichever responds first.
 #[test]
 fn an_owner_and_who_stands_in_for_it_count_once() {
     let mut fixture = Fixture::with(4, Quorum::new(3, 1, 3).unwrap());
@@ -34,7 +34,7 @@ fn an_owner_and_who_stands_in_for_it_count_once() {
     let put = fixture.put_of("cart", Some("milk"), &How::default());
     let call = fixture.begin(4_000, coordinator, None, Verb::Put(put));
     fixture.pass(500);
-    // The slow one's answer comes at last.
+    // Deliver the slow owner's acknowledgement.
     let asked = fixture.heard.iter().find_map(|envelope| match &envelope.body {
         Body::ReplicateEncoded(asked) if envelope.to == NodeId(slow) => Some(asked.op),
         _ => None,
@@ -58,7 +58,7 @@ fn an_owner_and_who_stands_in_for_it_count_once() {
     assert_eq!(copies(&fixture, 4, "cart"), 3);
 }
 
-/// Of five nodes one is down, and one leaves: only the fifth can stand in.
+/// One node is down and one is leaving, so only one fallback is eligible.
 #[test]
 fn who_refuses_to_stand_in_is_replaced_by_another() {
     let mut fixture = Fixture::with(5, Quorum::new(3, 1, 3).unwrap());
@@ -75,7 +75,7 @@ fn who_refuses_to_stand_in_is_replaced_by_another() {
     }
 }
 
-/// All owners of a key are down, and the next node on the ring is leaving: the one behind it takes the write.
+/// All owners are down and the first fallback is leaving, so the second takes the write.
 #[test]
 fn nobody_waits_for_a_node_that_leaves_to_stand_in() {
     let mut fixture = Fixture::of(7);

@@ -1,4 +1,5 @@
-//! What a start is taken for: by the others, and by the node itself; and what a member may do that has heard of nothing yet.
+//! How restarts, wipes and restores are told apart, and what a new member may do before it knows the purge
+//! epochs.
 
 use crate::fixture::{Fixture, How};
 use dynamo_core::config::Config;
@@ -10,8 +11,8 @@ use shared::wire::plan::Change;
 
 const HOUR_MS: i64 = 3_600_000;
 
-/// A node's disk had been replaced once. From then on every second ordinary start of it took a number that the others had met, and
-/// they told it that its store was an old copy: while another member was away no key could be read.
+/// After a disk replacement, restarts must not reuse a boot number that peers have seen. The store would look
+/// restored, and reads would fail while another member is down.
 #[test]
 fn a_refilled_node_is_believed_at_every_later_start() {
     let mut fixture = Fixture::of(3);
@@ -31,8 +32,8 @@ fn a_refilled_node_is_believed_at_every_later_start() {
     }
 }
 
-/// The disk was one epoch of reaping behind in a partition that the node did not own, but had stood in for. It noted that its store
-/// lacked data, and nobody ever took the note back: at some later start all its data counted as lost.
+/// A restored fallback has an old purge epoch in a partition that it does not own. That must not leave data
+/// loss recorded, or a later restart would treat all its data as lost.
 #[test]
 fn who_lacks_nothing_that_it_answers_for_does_not_say_that_it_lacks_data() {
     let mut fixture = reaping_stage(5);
@@ -61,8 +62,8 @@ fn who_lacks_nothing_that_it_answers_for_does_not_say_that_it_lacks_data() {
     assert_eq!(fixture.lacks_data(keeper), Some(false), "everybody is there, and it is compared with all");
 }
 
-/// A member had joined a cluster that had reaped, and was cut off from the others before it had heard of any reaping. It
-/// acknowledged a write for the owners; when these were back, what it kept was taken for an old copy and set aside.
+/// A new member is cut off and acknowledges a write as a fallback. Without the current purge epoch, its hint
+/// would look restored and be quarantined.
 #[test]
 fn a_newcomer_keeps_nothing_for_others_before_it_has_heard_how_far_they_have_reaped() {
     let mut fixture = reaping_stage(3);
@@ -87,8 +88,8 @@ fn a_newcomer_keeps_nothing_for_others_before_it_has_heard_how_far_they_have_rea
     assert_eq!(fixture.get(1, &key), ["eggs"], "it was acknowledged");
 }
 
-/// A get with R=1 was answered from a store that had been brought back from a copy. When a later answer showed that, the get began
-/// anew, though nobody waited for it any more; it asked to be woken at a moment that had passed, and the node hung.
+/// A restored store answers a get with R=1, and a later response reveals the restore. The finished get must
+/// not restart, which would leave an overdue timer and hang the node.
 #[test]
 fn a_get_that_was_answered_by_an_old_copy_ends() {
     let mut fixture = reaping_stage(3);
@@ -125,8 +126,7 @@ fn a_clock_that_is_wrong_hides_no_key_that_lives() {
     }
 }
 
-/// A page of hints was counted and not weighed: with large records it took longer than its sender waited, and was sent again from the
-/// front for ever.
+/// A page of large records bounded only by count would time out, and be resent from the start forever.
 #[test]
 fn a_page_of_hints_is_bounded_by_its_bytes_and_none_is_left_out() {
     let mut fixture = Fixture::of(3);
@@ -161,7 +161,7 @@ fn restart(fixture: &mut Fixture, node: u64) {
     fixture.pass(5_000);
 }
 
-/// A cluster that reaps soon.
+/// A cluster with short purge intervals.
 fn reaping_stage(nodes: u64) -> Fixture {
     let config = Config { reap_interval_ms: 1_000, reap_after_ms: 5_000, ..Config::default() };
     Fixture::configured(nodes, Quorum::DEFAULT, config)

@@ -17,7 +17,7 @@ use shared::wire::plan::Change;
 use crate::fixture::Fixture;
 use crate::fixture::laying::record_of;
 
-/// Lays the same records on three nodes.
+/// Stores the same records on three nodes.
 fn fill(fixture: &mut Fixture, keys: u64, record: impl Fn(u64) -> Arc<Record>) {
     for number in 0..keys {
         let record = record(number);

@@ -1,5 +1,4 @@
-//! Accounts of traced requests: who was asked, what each answered and what that was worth, where the quorum stood, what was
-//! repaired and which hints were written.
+//! Request traces: the nodes contacted, their responses, the quorum, read repairs and hints.
 
 use crate::fixture::requests::texts;
 use crate::fixture::tracing::lines;
@@ -231,7 +230,7 @@ fn an_account_comes_before_its_client_stops_waiting() {
     assert!(fixture.now_ms - begun_ms <= 500, "{} ms", fixture.now_ms - begun_ms);
 }
 
-/// Whoever was asked may have written it, however short the time was in which nothing was heard.
+/// The coordinator may have applied the write, however short the timeout was.
 #[test]
 fn a_forwarded_put_that_is_not_answered_in_time_is_of_unknown_outcome() {
     let mut fixture = Fixture::of(5);

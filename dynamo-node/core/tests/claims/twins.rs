@@ -1,4 +1,4 @@
-//! Rule P3: which replaced writes a record remembers, and what that keeps away.
+//! Rule P3: which request ids a record remembers, and which duplicates that suppresses.
 
 use shared::context::Context;
 use shared::wire::Protocol;
@@ -7,7 +7,7 @@ use shared::wire::cluster::Program;
 
 use crate::fixture::{Fixture, How};
 
-/// Replaces what a reader finds, by a client that vouches for its last request.
+/// Reads and overwrites the key, confirming that the previous request was never retried.
 fn replace(fixture: &mut Fixture, node: u64, request: u128) {
     let context = Some(fixture.context(node, "cart"));
     fixture.sent_once = vec![request - 1];
@@ -34,7 +34,7 @@ fn a_key_that_is_often_replaced_does_not_grow_by_writes_that_were_sent_once() {
     assert!(context.as_bytes().len() < 100, "{} bytes", context.as_bytes().len());
 }
 
-/// Whoever forwards may have asked two owners, of which the client knows nothing.
+/// The forwarding node may have tried two owners without the client's knowledge.
 #[test]
 fn a_write_that_was_forwarded_is_remembered_whatever_its_client_says() {
     let mut fixture = Fixture::of(4);

@@ -1,5 +1,5 @@
-//! A cluster whose nodes run different releases: it serves all the time, goes back if somebody wants to, and does what is new only once an
-//! administrator has said that nobody will.
+//! Rolling upgrades: a mixed cluster keeps serving and can roll back. New features wait until an
+//! administrator finishes the upgrade.
 
 use crate::fixture::Fixture;
 use shared::error::Failure;
@@ -8,7 +8,7 @@ use shared::wire::cluster::Program;
 use shared::wire::plan::Change;
 use shared::wire::protocol::Protocol;
 
-/// Restarts a node with another release, and lets the others hear of it.
+/// Restarts a node on another release, and waits for peers to learn of it.
 fn install(fixture: &mut Fixture, node: u64, program: Program) {
     fixture.program = program;
     fixture.stop(node);

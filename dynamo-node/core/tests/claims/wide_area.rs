@@ -14,7 +14,7 @@ use crate::fixture::{Fixture, How};
 
 const ROUND_TRIP_MS: u64 = 80;
 
-/// Lays records on their owners, except those that miss them. Returns the rows that were missed.
+/// Stores records on their owners, except the `missing` nodes. Returns the rows that those missed.
 fn lay(fixture: &mut Fixture, keys: Range<u64>, missing: &[u64]) -> BTreeSet<Row> {
     let mut missed = BTreeSet::new();
     for number in keys {

@@ -1,4 +1,4 @@
-//! What it costs to compare two replicas of 100,000 keys: messages and bytes between two nodes, counted on the tests' fixture.
+//! Measures the messages and bytes of anti-entropy between two replicas of 100,000 keys.
 //!
 //! `cargo run --release -p dynamo-core-tests --example anti_entropy`
 

@@ -1,5 +1,7 @@
-//! How long placement takes for 1,000 nodes in ten zones, with weights from 1 to 4, and 65,536 partitions, N=3; and how
-//! little it moves. By hand: `cargo run --release -p dynamo-core-tests --example placement`.
+//! Measures the run time and moves of placement for 1,000 nodes in ten zones, with weights from 1 to 4,
+//! 65,536 partitions and N=3.
+//!
+//! `cargo run --release -p dynamo-core-tests --example placement`
 #![expect(clippy::print_stdout, reason = "its output is what it is for")]
 #![expect(clippy::unwrap_used, reason = "a benchmark that cannot be set up should say so loudly")]
 #![expect(

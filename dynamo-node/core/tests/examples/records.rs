@@ -1,6 +1,6 @@
-//! What it costs to handle the record of a key: one that was written once, and one that was written again and again.
+//! Measures record operations on keys that were written between 1 and 1,000 times.
 //!
-//! By hand: `cargo run --release -p dynamo-core-tests --example records`
+//! `cargo run --release -p dynamo-core-tests --example records`
 #![expect(clippy::print_stdout, reason = "its output is what it is for")]
 #![expect(clippy::unwrap_used, reason = "a benchmark that cannot be set up should say so loudly")]
 #![expect(
@@ -57,7 +57,7 @@ fn main() {
     println!("nanoseconds; mint and merge with a copy before");
 }
 
-/// A write of a KiB by somebody who has seen everything.
+/// Writes 1 KiB with a context that covers the whole record.
 fn write(record: &mut Record, minter: &mut Minter, number: u64) {
     let id = u128::from(number).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835);
     let write = Write {

@@ -1,7 +1,7 @@
-//! Any value of a type that can be read: drawn from a seed, with everything that such a type may hold.
+//! Generates arbitrary values of any deserializable type from a seed.
 //!
-//! Many types refuse most of what their fields could say (names, quorums). So a draw that is refused is made again, each time with tamer
-//! values, down to those that every type takes.
+//! Many types, such as names and quorums, reject most random input. A rejected attempt is retried with fewer
+//! random fields, down to defaults that every type accepts.
 
 use std::collections::BTreeSet;
 
@@ -12,15 +12,15 @@ use serde::{Deserialize, forward_to_deserialize_any};
 
 use super::form::{PACKED, Unread, read_packed};
 
-/// How many draws before only the tamest values are left.
+/// The number of attempts after which only defaults are used.
 const DRAWS_MAX: u64 = 40;
 
-/// A value drawn from this seed.
+/// Generates a value from a seed.
 pub(crate) fn any<T: for<'de> Deserialize<'de>>(seed: u64) -> T {
     any_with(seed).0
 }
 
-/// The same, with every variant and every option that is in it, by its name.
+/// Also returns the names of the structs and variants that the value contains.
 pub(crate) fn any_with<T: for<'de> Deserialize<'de>>(seed: u64) -> (T, BTreeSet<String>) {
     let draw = |attempt: u64| {
         let wild_permille = 500 * (DRAWS_MAX - attempt) / DRAWS_MAX;
@@ -55,7 +55,7 @@ impl Drawing {
         self.below(1_000) < self.wild_permille
     }
 
-    /// A number: mostly a small one, sometimes any at all.
+    /// Returns the default, or a random number that is usually small.
     fn number(&mut self, tame: u64) -> u64 {
         match self.is_wild() {
             false => tame,
@@ -64,7 +64,7 @@ impl Drawing {
         }
     }
 
-    /// How many there are of something. Deep down there is little, or there would be no end.
+    /// A collection length. It is zero beyond a maximum depth, so that recursion ends.
     fn length(&mut self) -> usize {
         let most = if self.depth > 12 { 1 } else { 3 };
         usize::try_from(self.below(most)).expect("a small number")
@@ -78,7 +78,7 @@ impl Drawing {
     }
 }
 
-/// Parts that are drawn one after the other.
+/// Generates the elements of a sequence, map or struct.
 struct Parts<'a> {
     drawing: &'a mut Drawing,
     left: usize,
@@ -258,7 +258,7 @@ impl<'de> Deserializer<'de> for &mut Drawing {
     }
 }
 
-/// A variant that is drawn.
+/// A randomly chosen enum variant.
 struct Chosen<'a> {
     drawing: &'a mut Drawing,
     number: u64,

@@ -1,6 +1,7 @@
-//! The form of a type: its fields and variants in their order, down to numbers and text, as the encoding goes by them.
+//! Extracts a type's wire schema: its fields and variants in encoding order, down to primitives.
 //!
-//! A type is read again and again from nothing, each time with other variants, until all of them have been met.
+//! The type is repeatedly deserialized from dummy values, with different variants, until all have been
+//! visited.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -13,10 +14,10 @@ use serde::{Deserialize, forward_to_deserialize_any};
 use shared::id::NodeId;
 use shared::wire::protocol::{decode_plain, encode_plain};
 
-/// The type whose bytes have a form of their own, which only the samples show.
+/// The type with a custom byte encoding, which only the samples cover.
 pub(crate) const PACKED: &str = "PackedLists";
 
-/// Gives that type these lists: bytes that are drawn would hardly ever be any.
+/// Supplies valid packed lists, since random bytes would almost never decode.
 pub(crate) fn read_packed<'de, V: Visitor<'de>>(
     lists: &[(u32, Vec<NodeId>)],
     visitor: V,
@@ -26,21 +27,21 @@ pub(crate) fn read_packed<'de, V: Visitor<'de>>(
     visitor.visit_newtype_struct(BytesDeserializer::new(&bytes))
 }
 
-/// What is known of one variant, or of a structure: each part with its form.
+/// The schema of each field of a struct or variant.
 type Parts = Vec<String>;
 
-/// All structures and enumerations that were met, by name.
+/// All visited structs and enums, by name.
 #[derive(Default)]
 pub(crate) struct Forms {
     structures: BTreeMap<String, Parts>,
     enumerations: BTreeMap<String, BTreeMap<usize, (&'static str, Parts)>>,
     variants: BTreeMap<String, usize>,
-    /// Fields and variants that the protocol does not have, by whose they are.
+    /// For each type, the indices of the fields and variants that this protocol lacks.
     newer: BTreeMap<String, BTreeSet<usize>>,
 }
 
 impl Forms {
-    /// Adds a type by what it is for, and all that it is made of.
+    /// Adds a type under the label `what`, along with all types that it contains.
     pub(crate) fn add<'de, T: Deserialize<'de>>(&mut self, what: &str) {
         loop {
             let mut form = String::new();
@@ -57,7 +58,7 @@ impl Forms {
         }
     }
 
-    /// Whether something that this form names has variants that were not met.
+    /// Whether this schema refers to a type with unvisited variants.
     fn is_open(&self, form: &str, seen: &mut BTreeSet<String>) -> bool {
         let names: Vec<&str> =
             form.split(['<', '>', '(', ')', ' ', ',']).filter(|name| !name.is_empty()).collect();
@@ -74,7 +75,7 @@ impl Forms {
         })
     }
 
-    /// The variant to read next: one that was not met, or leads to one.
+    /// Chooses a variant that is unvisited, or contains an unvisited one.
     fn next_variant(&self, name: &str, count: usize) -> usize {
         let Some(met) = self.enumerations.get(name) else { return 0 };
         let newer = self.newer_in(name);
@@ -87,7 +88,7 @@ impl Forms {
         (0..count).find(is_open).unwrap_or(0)
     }
 
-    /// The parts of a structure that the protocol has.
+    /// Records the fields that this protocol lacks, and returns the others.
     fn note_newer(&mut self, name: &str, parts: Parts) -> Parts {
         let newer: BTreeSet<usize> = (0..parts.len()).filter(|&at| parts[at].is_empty()).collect();
         if !newer.is_empty() {
@@ -100,7 +101,7 @@ impl Forms {
         self.newer.get(name).cloned().unwrap_or_default()
     }
 
-    /// A text in which types are named by how many parts they have in this protocol.
+    /// Rewrites the counts in type names to those of this protocol.
     fn renamed(&self, mut text: String) -> String {
         for (name, newer) in &self.newer {
             let Some((bare, count)) = name.split_once('/') else { continue };
@@ -139,10 +140,10 @@ impl fmt::Display for Forms {
     }
 }
 
-/// How the refusal of a variant begins that the protocol does not have.
+/// The prefix of the error for a variant that this protocol lacks.
 const NEWER: &str = "a message of protocol";
 
-/// What it becomes once it is noted.
+/// The error that replaces it once the variant is recorded.
 const PASSED_OVER: &str = "a variant that the protocol does not have was passed over";
 
 #[derive(Debug)]
@@ -162,15 +163,15 @@ impl de::Error for Unread {
     }
 }
 
-/// Reads a value out of nothing, and notes what it is asked for.
+/// A deserializer that supplies dummy values and records the types requested.
 struct Reading<'a> {
     forms: &'a mut Forms,
-    /// Tells types of one name apart that differ in what they are made of.
+    /// Distinguishes instances of a generic type.
     place: String,
     form: &'a mut String,
 }
 
-/// Parts that are read one after the other.
+/// Traces the elements of a sequence, map or struct.
 struct Part<'a> {
     forms: &'a mut Forms,
     place: String,
@@ -238,7 +239,7 @@ macro_rules! plain {
     };
 }
 
-/// Each value passes whatever is checked when a message is read.
+/// The dummy values pass every validation that decoding performs.
 impl<'de> Deserializer<'de> for Reading<'_> {
     type Error = Unread;
 
@@ -354,7 +355,7 @@ impl<'de> Deserializer<'de> for Reading<'_> {
         variants: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Unread> {
-        // What a result is made of depends on where it stands.
+        // `Result` is generic, so its name includes its location.
         let place = if name == "Result" { self.place } else { String::new() };
         let name = format!("{name}/{}{place}", variants.len());
         self.form.push_str(&name);
@@ -379,7 +380,7 @@ impl<'de> Deserializer<'de> for Reading<'_> {
     }
 }
 
-/// A variant that is read.
+/// The enum variant being traced.
 struct Chosen<'a> {
     forms: &'a mut Forms,
     name: String,

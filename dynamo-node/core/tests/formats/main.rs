@@ -1,7 +1,7 @@
-//! What nodes, tools and stores write is what every release reads that they meet.
+//! Checks that wire and storage formats stay compatible across releases.
 //!
-//! Each protocol that was released has two files here, which never change again: the forms of all that is written (`protocol-1.txt`), and
-//! samples of it, in which every variant occurs (`protocol-1.samples`). How messages may grow is told in `shared::wire::protocol`.
+//! Each released protocol has two frozen files: its schemas (`protocol-1.txt`), and samples that cover every
+//! variant (`protocol-1.samples`). `shared::wire::protocol` explains how to extend a message.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic in a test is a finding")]
 
@@ -31,7 +31,7 @@ use shared::wire::telemetry::Sample;
 /// The newest released protocol. `UPDATE=1` never rewrites its files, or older ones.
 const RELEASED: u16 = 3;
 
-/// What is done with every type that crosses a link or lies in a store.
+/// A visitor over every type that is sent or stored.
 trait Visit {
     fn protocol(&self) -> Protocol {
         Protocol::spoken()
@@ -59,7 +59,7 @@ fn visit_all(visit: &mut impl Visit) {
     visit_plain(visit);
 }
 
-/// What is kept or compared without a word of its protocol: it cannot grow.
+/// Visits the types that are encoded without a protocol version, and so can never be extended.
 fn visit_plain(visit: &mut impl Visit) {
     visit.visit::<Garbage>("stored-garbage");
     visit.visit::<ConflictNote>("stored-conflict");
@@ -87,7 +87,7 @@ fn file(protocol: Protocol, ending: &str) -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(format!("formats/protocol-{protocol}.{ending}"))
 }
 
-/// What a file says. With `UPDATE=1` that of the newest protocol, which has to be unreleased, says from now on what is true today.
+/// Reads a golden file. With `UPDATE=1`, that of an unreleased protocol is regenerated first.
 #[expect(clippy::disallowed_methods, reason = "a test records what is true today")]
 fn recorded(protocol: Protocol, ending: &str, today: impl FnOnce() -> String) -> String {
     let file = file(protocol, ending);
@@ -132,11 +132,11 @@ fn a_record_is_stored_whole_and_a_plain_one_as_in_the_first_release() {
     }
 }
 
-/// Samples of everything, as lines: what it is, and its bytes.
+/// Generates one line per sample: its label and its bytes in hex.
 struct Sampling(String);
 
 impl Visit for Sampling {
-    /// As few as have everything in them that a few thousand draws met.
+    /// Generates a few thousand values, and keeps those that add coverage.
     fn visit<T: Serialize + DeserializeOwned + PartialEq + Debug>(&mut self, what: &'static str) {
         let mut met = BTreeSet::new();
         for seed in 0..4_000 {
@@ -152,7 +152,7 @@ impl Visit for Sampling {
     }
 }
 
-/// Reads the samples of a protocol, and writes them again.
+/// Decodes and re-encodes the samples of a protocol.
 struct Reading<'a> {
     protocol: Protocol,
     samples: &'a str,
@@ -199,7 +199,7 @@ fn the_released_request_and_response_types_still_read_protocol_2() {
     reading.visit::<shared::wire::client::Response>("client-answer");
 }
 
-/// Any value, in every protocol; then with a byte changed, and cut off.
+/// Round-trips arbitrary values in every protocol, then decodes truncated and corrupted copies.
 struct Damaging;
 
 impl Visit for Damaging {
@@ -207,7 +207,7 @@ impl Visit for Damaging {
         for seed in 0..150 {
             let sample: T = any(seed);
             for protocol in Protocol::all() {
-                // What is newer than the protocol is not said at all.
+                // Skip values that this protocol cannot encode.
                 let Ok(bytes) = encode_for(protocol, &sample) else { continue };
                 let read: T = decode_from(protocol, what, &bytes).unwrap();
                 assert_eq!(encode_for(protocol, &read).as_ref(), Ok(&bytes));

@@ -13,7 +13,7 @@ use super::ground::Ground;
 use super::rejection::WAYS_TO_LEAVE;
 use super::survey::EXAMPLES;
 
-/// Everything that stands in the way, the cluster as a whole first, then by name.
+/// Returns the cluster-wide blockers first, then the others by node name.
 pub(super) fn blockers(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow) -> Vec<Blocker> {
     let whole = [transfer(ground), replicas(ground, draft), sources(ground, draft, flow)];
     let nodes: BTreeSet<NodeId> = draft.members.keys().chain(ground.members.keys()).copied().collect();
@@ -52,7 +52,7 @@ fn replicas(ground: &Ground<'_>, draft: &Draft<'_>) -> Option<Blocker> {
     })
 }
 
-/// Writes that were acknowledged by W owners are met by any N-min(R,W)+1 of them; by fewer, perhaps not.
+/// Blocks if fewer than N-min(R,W)+1 owners remain, since those may miss an acknowledged write.
 fn sources(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow) -> Option<Blocker> {
     let is_gone = |node: &NodeId| draft.lost.contains(node) || !ground.is_not_down(*node);
     let lacking = |before: &[NodeId]| {
@@ -73,7 +73,7 @@ fn sources(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow) -> Option<Blocke
     (!short.is_empty()).then(|| Blocker { partitions, ..of_cluster("sources", reason, true) })
 }
 
-/// Whoever was given up for lost and answers again.
+/// Blocks if a node that the plan treats as lost is up.
 fn alive(ground: &Ground<'_>, draft: &Draft<'_>, node: NodeId) -> Option<Blocker> {
     if !draft.lost.contains(&node) || ground.liveness(node) != Liveness::Up {
         return None;
@@ -86,7 +86,7 @@ fn alive(ground: &Ground<'_>, draft: &Draft<'_>, node: NodeId) -> Option<Blocker
     Some(of_node(name, "alive", reason, Vec::new(), true))
 }
 
-/// Whoever takes part and does not answer.
+/// Blocks if a participating node is not up.
 fn unreachable(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow, node: NodeId) -> Option<Blocker> {
     let tally = flow.of(node);
     let joins = draft.joining.contains(&node);
@@ -116,7 +116,8 @@ fn unreachable(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow, node: NodeId
     Some(of_node(name, "unreachable", reason, partitions, !joins))
 }
 
-/// Whoever's disk is too small for what it takes in. A tenth of what is free is left to the store's own work.
+/// Blocks if a node lacks disk space for its incoming replicas. A tenth of the free space is reserved for the
+/// store.
 fn disk(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow, node: NodeId) -> Option<Blocker> {
     let free = ground.load(node)?.free_bytes;
     let room = free - free / 10;

@@ -44,10 +44,12 @@ fn check_replicas(ground: &Ground<'_>, n: u8) -> Result<(), Rejection> {
     Ok(())
 }
 
-/// May these be staged on top of what is staged? Nothing is staged by halves.
+/// Checks that all of `new` can be staged on top of `staged`.
 ///
 /// # Errors
-/// [`Failure::Conflict`] where they do not fit what is there, [`Failure::Refused`] where they are not allowed.
+///
+/// [`Failure::Conflict`] if a change conflicts with the current state, [`Failure::Refused`] if it is not
+/// allowed.
 pub(super) fn check(ground: &Ground<'_>, staged: &[Change], new: &[Change]) -> Result<(), Failure> {
     Draft::of(ground, staged.iter()).map_err(|rejection| {
         rejection
@@ -61,7 +63,7 @@ pub(super) fn check(ground: &Ground<'_>, staged: &[Change], new: &[Change]) -> R
         .map_err(|rejection| rejection.into_failure(UNDONE))
 }
 
-/// Leave is for the living, replace and remove are for the dead, and who comes must be there.
+/// Joining and leaving nodes must not be down. Replaced and removed nodes must be.
 fn check_liveness(ground: &Ground<'_>, change: &Change) -> Result<(), Rejection> {
     match change {
         Change::Join { node, .. } => check_newcomer(ground, node),

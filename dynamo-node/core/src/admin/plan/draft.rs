@@ -15,10 +15,10 @@ use crate::ring::Ring;
 use crate::ring::placement::Candidate;
 use crate::state::{Member, Status};
 
-/// The greatest weight: fine enough for shares a thousandth apart, and sums stay small.
+/// Allows shares that differ by a thousandth, and keeps sums small.
 pub(super) const WEIGHT_MAX: u32 = 1_000;
 
-/// A change whose nodes are found: names of nodes may be mistaken, ids are not.
+/// A change with its node names, which can be ambiguous, resolved to ids.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub(super) enum Step {
     Join { node: NodeId, weight: u32, zone: Name },
@@ -30,30 +30,30 @@ pub(super) enum Step {
     Replicas(u8),
 }
 
-/// What the members are to become.
+/// The membership that results from a list of changes.
 #[derive(Debug, Clone)]
 pub(super) struct Draft<'a> {
     ground: &'a Ground<'a>,
-    /// N, R and W when all is done.
+    /// The final N, R and W.
     pub(super) quorum: Quorum,
-    /// The members when all is done.
+    /// The final members.
     pub(super) members: BTreeMap<NodeId, Member>,
-    /// Who becomes a member, successors included.
+    /// New members, including replacements.
     pub(super) joining: BTreeSet<NodeId>,
-    /// Who hands over and goes.
+    /// Members that hand over their data and leave.
     pub(super) leaving: BTreeSet<NodeId>,
-    /// Who is replaced or removed.
+    /// Members that are replaced or removed.
     pub(super) lost: BTreeSet<NodeId>,
-    /// Successors, by whom they replace.
+    /// Maps each replaced member to its replacement.
     pub(super) heirs: BTreeMap<NodeId, NodeId>,
-    /// The changes, in an order that does not depend on who was quicker.
+    /// The changes in canonical order, regardless of the order of staging.
     pub(super) steps: BTreeSet<Step>,
     said: BTreeMap<NodeId, Vec<&'a Change>>,
     zones: BTreeSet<&'a Name>,
 }
 
 impl<'a> Draft<'a> {
-    /// Carries changes out, in order. The result does not depend on the order.
+    /// Applies the changes. The result does not depend on their order.
     pub(super) fn of(
         ground: &'a Ground<'a>,
         changes: impl Iterator<Item = &'a Change> + Clone,
@@ -76,7 +76,7 @@ impl<'a> Draft<'a> {
         Ok(draft)
     }
 
-    /// Refuses the results that no operator can insist on.
+    /// Rejects results that an operator cannot force.
     pub(super) fn validated(self) -> Result<Self, Rejection> {
         self.with_valid_replicas()?.with_enough_members()
     }
@@ -110,7 +110,7 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Nothing would be served with fewer members than a quorum.
+    /// A cluster with fewer members than a quorum could serve no requests.
     fn with_enough_members(self) -> Result<Self, Rejection> {
         let quorum = self.quorum;
         let least = usize::from(quorum.r().max(quorum.w()));
@@ -130,12 +130,11 @@ impl<'a> Draft<'a> {
         ))
     }
 
-    /// The members as placement sees them.
     pub(super) fn candidates(&self) -> Vec<Candidate> {
         candidates(&self.members)
     }
 
-    /// The ring with every successor in the places of whom it replaces.
+    /// The current ring with each replaced member substituted by its replacement.
     pub(super) fn inherited(&self) -> Ring {
         let heir = |node: &NodeId| self.heirs.get(node).copied().unwrap_or(*node);
         Ring::new(self.ground.ring.lists().iter().map(|list| list.iter().map(heir).collect()).collect())
@@ -261,7 +260,7 @@ impl<'a> Draft<'a> {
         self.joining.insert(node);
     }
 
-    /// The member that a change is about, and notes that something was said of it.
+    /// Looks up an active member, and records that `change` applies to it.
     fn member(&mut self, name: &Name, change: &'a Change) -> Result<(NodeId, &'a Member), Rejection> {
         let ground = self.ground;
         let Some((node, member)) = ground.member(name) else { return Err(self.no_member(name)) };
@@ -289,11 +288,11 @@ impl<'a> Draft<'a> {
         Rejection::conflict(what, format!("{hint} {WAYS_TO_LEAVE}"))
     }
 
-    /// The waiting node of a name, which must be fit to become a member.
+    /// Looks up a waiting node, and checks that it may join.
     fn newcomer(&self, name: &Name) -> Result<(NodeId, &'a Newcomer), Rejection> {
         let ground = self.ground;
         let newcomers = ground.newcomers(name);
-        // It may have been named by its id.
+        // `name` may be a node id.
         let name = newcomers.first().map_or(name, |(_, newcomer)| &newcomer.name);
         if ground.member(name).is_some() {
             return Err(taken(name, !newcomers.is_empty()));
@@ -337,7 +336,8 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Only a member's weight and its zone may change together; anything else said twice is a contradiction.
+    /// Records a change to a node. Two changes to one node conflict, except for one of weight and one of
+    /// zone.
     fn say(&mut self, node: NodeId, change: &'a Change) -> Result<(), Rejection> {
         let said = self.said.entry(node).or_default();
         let goes_with = |other: &Change| {
@@ -363,7 +363,7 @@ impl<'a> Draft<'a> {
     }
 }
 
-/// Members as placement sees them.
+/// Converts members to the input of placement.
 pub(super) fn candidates(members: &BTreeMap<NodeId, Member>) -> Vec<Candidate> {
     members.iter().map(|(&node, member)| member.candidate(node)).collect()
 }
@@ -394,7 +394,8 @@ fn check_weight(name: &Name, weight: u32) -> Result<(), Rejection> {
     ))
 }
 
-/// Zones that there are, or that changes bring by saying so: in any order, so that any order gives the same.
+/// The existing zones plus those that the changes create. They are collected up front so that the order of
+/// changes does not matter.
 fn zones<'a>(ground: &'a Ground<'a>, changes: impl Iterator<Item = &'a Change>) -> BTreeSet<&'a Name> {
     let brought = changes.filter_map(|change| match change {
         Change::Zone { zone, is_new: true, .. } => Some(zone),

@@ -13,34 +13,32 @@ use super::draft::Draft;
 use super::ground::Ground;
 use crate::ring::Ring;
 
-/// What goes from where to where.
+/// The data movement of a plan.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Flow {
-    /// Partitions whose list changes, clockwise.
+    /// Partitions whose replica list changes, in ring order.
     pub(super) moves: Vec<Move>,
     tallies: BTreeMap<NodeId, Tally>,
     pairs: BTreeMap<(NodeId, NodeId), (u32, u64)>,
 }
 
-/// What a node holds, takes in and gives up.
+/// One node's replica counts and transfer volume.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Tally {
     /// Replicas held before.
     pub(super) before: u32,
     /// Replicas held after.
     pub(super) after: u32,
-    /// Replicas that it takes in.
+    /// Replicas received.
     pub(super) taken: u32,
-    /// Replicas that it gives up.
+    /// Replicas given up.
     pub(super) given: u32,
-    /// Bytes of those that it takes in.
     pub(super) bytes_in: u64,
-    /// Bytes of those that it gives up.
     pub(super) bytes_out: u64,
 }
 
 impl Flow {
-    /// From the ring as it is to this one.
+    /// Computes the movement from the current ring to `after`.
     pub(super) fn between(ground: &Ground<'_>, draft: &Draft<'_>, after: &Ring) -> Self {
         let sizes = Sizes::reported(ground);
         let mut flow = Self::default();
@@ -56,29 +54,27 @@ impl Flow {
         flow
     }
 
-    /// One node's part.
     pub(super) fn of(&self, node: NodeId) -> Tally {
         self.tallies.get(&node).copied().unwrap_or_default()
     }
 
-    /// Replicas that get a new place.
     pub(super) fn replicas_moved(&self) -> u32 {
         self.tallies.values().map(|tally| tally.taken).sum()
     }
 
-    /// The fewest that could be moved to these shares (rule P13).
+    /// The lower bound on moves for reaching these shares (rule P13).
     pub(super) fn replicas_moved_least(&self) -> u32 {
         self.tallies.values().map(|tally| tally.after.saturating_sub(tally.before)).sum()
     }
 
-    /// How long it takes at so many bytes a second for each taker, in milliseconds; `None`: no limit.
+    /// The duration at this rate limit per receiving node. `None` if the rate is 0, which means unlimited.
     pub(super) fn time_ms(&self, bytes_per_second: u64) -> Option<u64> {
         let most = self.tallies.values().map(|tally| tally.bytes_in).max().unwrap_or(0);
         let ms = (u128::from(most) * 1_000).div_ceil(u128::from(bytes_per_second).max(1));
         (bytes_per_second > 0).then(|| u64::try_from(ms).unwrap_or(u64::MAX))
     }
 
-    /// Who sends to whom.
+    /// The volume for each pair of source and target.
     pub(super) fn pairs(&self) -> Vec<Pair> {
         let pair = |(&(source, target), &(partitions, bytes)): (&(NodeId, NodeId), &(u32, u64))| Pair {
             source,
@@ -89,7 +85,7 @@ impl Flow {
         self.pairs.iter().map(pair).collect()
     }
 
-    /// Every node that is a member before or after, by name.
+    /// The share of every current or future member, sorted by name.
     pub(super) fn shares(&self, ground: &Ground<'_>, draft: &Draft<'_>) -> Vec<Share> {
         let before = ground.members.iter().filter(|(node, _)| !draft.members.contains_key(node));
         let all = draft.members.iter().chain(before);
@@ -125,7 +121,8 @@ impl Flow {
         self.tallies.entry(node).or_default()
     }
 
-    /// Pairs those that come with those that go: a successor with whom it replaces, the others in order.
+    /// Pairs new owners with departing ones: a replacement with the node that it replaces, and the others in
+    /// order.
     fn transfer(
         &mut self,
         ground: &Ground<'_>,
@@ -156,8 +153,8 @@ impl Flow {
     }
 }
 
-/// Who is read from: whoever gives the copy up; if that copy is lost or out of reach, the first old owner that is neither,
-/// those that stay before those that go; `None`: every copy is lost.
+/// Chooses the source of a transfer: the departing owner, unless it is lost or down. Otherwise the first live
+/// old owner, preferring those that stay. `None` if every copy is lost.
 fn source(
     ground: &Ground<'_>,
     draft: &Draft<'_>,
@@ -176,11 +173,11 @@ fn source(
         .or_else(|| any.clone().find(has_copy))
 }
 
-/// How many bytes a replica has, by what its owners report.
+/// Replica sizes, estimated from the owners' reports.
 struct Sizes {
-    /// Bytes of an average replica, by node.
+    /// The average replica size on each node, in bytes.
     by_node: BTreeMap<NodeId, u64>,
-    /// Of all that report.
+    /// The average over all reporting nodes.
     overall: u64,
 }
 

@@ -36,27 +36,28 @@ use crate::state::Member;
 use draft::Draft;
 use estimate::Flow;
 
-/// Where changes lead.
+/// The result of planning.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Target {
-    /// The members when all is done.
+    /// The final members.
     pub(crate) members: BTreeMap<NodeId, Member>,
-    /// Who becomes a member, successors included.
+    /// New members, including replacements.
     pub(crate) joining: BTreeSet<NodeId>,
-    /// Who hands over and goes.
+    /// Members that hand over their data and leave.
     pub(crate) leaving: BTreeSet<NodeId>,
-    /// Who is replaced or removed.
+    /// Members that are replaced or removed.
     pub(crate) lost: BTreeSet<NodeId>,
-    /// Who is to hold what.
+    /// The final replica lists.
     pub(crate) ring: Ring,
-    /// The same for people, with estimates.
+    /// The summary for operators, with estimates.
     pub(crate) plan: Plan,
 }
 
-/// What these changes would do. Of no changes: evens out what is there, if anything.
+/// Plans these changes. With no changes, the plan only rebalances the ring.
 ///
 /// # Errors
-/// [`Failure::Conflict`] or [`Failure::Refused`] where they do not fit what is declared (any more).
+///
+/// [`Failure::Conflict`] or [`Failure::Refused`] if the changes are invalid under the current metadata.
 pub(crate) fn make(ground: &Ground<'_>, changes: &[Change]) -> Result<Target, Failure> {
     let draft = Draft::of(ground, changes.iter())
         .and_then(Draft::validated)
@@ -110,8 +111,8 @@ fn plan(ground: &Ground<'_>, changes: &[Change], draft: &Draft<'_>, placement: &
     }
 }
 
-/// The first 64 bits of a hash over base, changes and result. Changes count in an order of their own, so that it is the
-/// same plan whoever staged first.
+/// The first 64 bits of a hash of the base version, changes and resulting ring. Changes are hashed in
+/// canonical order, so the order of staging does not affect the id.
 fn id(ground: &Ground<'_>, draft: &Draft<'_>, after: &Ring) -> PlanId {
     let named = (ground.cluster, ground.ring_version, &draft.steps, after.lists());
     let hash = blake3::hash(&encode_oldest(&named).1);

@@ -12,16 +12,18 @@ use super::make;
 use super::weights::Weights;
 use crate::ring::Ring;
 
-/// How finely a way is cut up when only a part of it may be gone.
+/// The number of interpolation steps between two sets of weights.
 const STEPS: u64 = 32;
 
-/// The weight of a node that joins when nobody has said another.
+/// The default weight of a joining node.
 const FIRST_WEIGHT: u32 = 1;
 
-/// Ways to balance what is there and what is staged, the best first; at least two where there is no bound on moves.
+/// Suggests ways to balance the ring with the staged changes, best first. Without `moves_max` there are at
+/// least two.
 ///
 /// # Errors
-/// As [`make`]; and [`Failure::Refused`] if nothing stays within `moves_max` replicas.
+///
+/// Those of [`make`], and [`Failure::Refused`] if every suggestion moves more than `moves_max` replicas.
 pub(crate) fn propose(
     ground: &Ground<'_>,
     staged: &[Change],
@@ -59,7 +61,7 @@ pub(crate) fn propose(
     Ok(proposals)
 }
 
-/// Where proposals are gathered.
+/// Collects suggestions.
 struct Gathered<'a> {
     ground: &'a Ground<'a>,
     staged: &'a [Change],
@@ -78,7 +80,8 @@ impl Gathered<'_> {
         self.offer(title, why, self.staged);
     }
 
-    /// Evening out members that stay costs moves that nobody has asked for.
+    /// Keeps the current shares, because rebalancing the remaining members costs moves that were not
+    /// requested.
     fn fewest_moves(&mut self) {
         let weights = Weights::staged(self.draft).as_held(self.ground, self.draft, self.staged);
         let Some(changes) = weights.map(|weights| self.changes(&weights)) else { return };
@@ -91,7 +94,8 @@ impl Gathered<'_> {
         }
     }
 
-    /// From the shares of now to those that are staged: as far as the moves allow, or half of it.
+    /// Goes part of the way from the current shares to the staged ones: up to the move limit, or halfway
+    /// without one.
     fn part_of_the_way(&mut self) {
         let (now, staged) = (Weights::now(self.ground, self.draft), Weights::staged(self.draft));
         if now == staged || !self.draft.heirs.is_empty() {
@@ -137,7 +141,8 @@ impl Gathered<'_> {
         }
     }
 
-    /// Where everything is even there is only this to offer. A successor's weight cannot change along with its coming.
+    /// The only alternative for a balanced ring. Skipped if there is a replacement, whose weight cannot
+    /// change in the same plan.
     fn finer_weights(&mut self) {
         if !self.draft.heirs.is_empty() {
             return;
@@ -152,7 +157,7 @@ impl Gathered<'_> {
         }
     }
 
-    /// Offers other weights, or as much of the way there as the moves allow.
+    /// Suggests the `wanted` weights, or the closest ones within the move limit.
     fn lean(&mut self, title: &str, why: &str, wanted: &Weights) {
         let staged = Weights::staged(self.draft);
         match self.furthest(&staged, wanted, 1) {
@@ -166,7 +171,7 @@ impl Gathered<'_> {
         }
     }
 
-    /// The furthest step from one to the other that stays within the moves, no less than `least`.
+    /// Finds the last interpolation step, from `least` on, that is within the move limit.
     fn furthest(&self, from: &Weights, to: &Weights, least: u64) -> Option<u64> {
         let fits = |step: u64| {
             let weights = if step == STEPS { to.clone() } else { from.towards(to, step, STEPS) };
@@ -206,7 +211,7 @@ impl Gathered<'_> {
     }
 }
 
-/// What counts for an objective, then what it costs; less is better.
+/// The sort key of a plan: the objective, then the cost. Lower is better.
 fn merit(ground: &Ground<'_>, draft: &Draft<'_>, objective: Objective, plan: &Plan) -> (u64, u64) {
     let moves = u64::from(plan.replicas_moved);
     let bytes = plan.pairs.iter().fold(0_u64, |sum, pair| sum.saturating_add(pair.bytes));
@@ -217,8 +222,8 @@ fn merit(ground: &Ground<'_>, draft: &Draft<'_>, objective: Objective, plan: &Pl
     }
 }
 
-/// How much fuller than the average the fullest member would be for the weight that is staged for it, in thousandths of the
-/// average: by bytes where all that stay have reported, otherwise by replicas.
+/// The fullest member's load per unit of staged weight, in thousandths of the average. Load is in bytes if
+/// all remaining members have reported, and otherwise in replicas.
 fn unevenness_permille(ground: &Ground<'_>, draft: &Draft<'_>, plan: &Plan) -> u64 {
     let members = || plan.shares.iter().filter(|share| share.weight_after > 0);
     let stays = || members().filter(|share| share.weight_before > 0);

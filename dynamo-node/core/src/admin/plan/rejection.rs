@@ -4,11 +4,10 @@
 
 use shared::error::Failure;
 
-/// What tells leave, replace and remove apart; said wherever one may have been meant for another.
+/// Explains leave, replace and remove. Appended to errors that may come from confusing them.
 pub(super) const WAYS_TO_LEAVE: &str = "(leave: decommission a live node after streaming its data; replace: give a dead node's \
      partitions to a new node; remove: drop a dead node and rebuild its replicas on the others)";
 
-/// Why changes are not taken.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Rejection {
     kind: Kind,
@@ -23,17 +22,17 @@ enum Kind {
 }
 
 impl Rejection {
-    /// They do not fit what is there.
+    /// The changes conflict with the current state.
     pub(super) fn conflict(what: impl Into<String>, hint: impl Into<String>) -> Self {
         Self { kind: Kind::Conflict, what: what.into(), hint: hint.into() }
     }
 
-    /// They are not allowed.
+    /// The changes are not allowed.
     pub(super) fn refused(what: impl Into<String>, hint: impl Into<String>) -> Self {
         Self { kind: Kind::Refused, what: what.into(), hint: hint.into() }
     }
 
-    /// What the administrator is told, with what was therefore not done.
+    /// Formats the error for the administrator. `undone` states what was not done.
     pub(super) fn into_failure(self, undone: &str) -> Failure {
         let reason = format!("{}: {undone}; {}", self.what, self.hint);
         match self.kind {

@@ -12,13 +12,14 @@ use crate::ring::Ring;
 use crate::ring::placement::ideal_millireplicas;
 use crate::state::Member;
 
-/// How many partitions are named where many could be.
+/// The maximum number of partitions listed as examples.
 pub(super) const EXAMPLES: usize = 5;
 
-/// The least live replicas that any partition has on the way, and some partitions that come down to that.
+/// The minimum number of live replicas of any partition during the change, and examples of partitions at that
+/// minimum.
 ///
-/// The old list answers readers until the new one is filled, then the new one does. Counted are nodes that are not down
-/// and whose copy is not given up for lost.
+/// Both the old and the new list are checked, since each serves reads in turn. A replica is live unless its
+/// node is down or declared lost.
 pub(super) fn live_replicas_least(
     ground: &Ground<'_>,
     draft: &Draft<'_>,
@@ -34,12 +35,11 @@ pub(super) fn live_replicas_least(
     (u8::try_from(least).unwrap_or(u8::MAX), examples.collect())
 }
 
-/// How many zones these members have.
 pub(super) fn zone_count(members: &BTreeMap<NodeId, Member>) -> usize {
     members.values().map(|member| &member.zone).collect::<BTreeSet<&Name>>().len()
 }
 
-/// Partitions whose replicas lie in as many zones as there can be.
+/// Counts the partitions whose replicas span as many zones as possible.
 pub(super) fn zoned(ring: &Ring, members: &BTreeMap<NodeId, Member>, n: u8) -> u32 {
     let most = zone_count(members).min(usize::from(n));
     let zones = |list: &&Vec<NodeId>| {
@@ -49,7 +49,7 @@ pub(super) fn zoned(ring: &Ring, members: &BTreeMap<NodeId, Member>, n: u8) -> u
     u32::try_from(ring.lists().iter().filter(zones).count()).unwrap_or(u32::MAX)
 }
 
-/// Largest load over its ideal, less one, in thousandths.
+/// The largest excess of any node over its ideal share, in thousandths of that share.
 pub(super) fn skew_permille(ring: &Ring, ideal_millireplicas: &BTreeMap<NodeId, u64>) -> u32 {
     let mut held: BTreeMap<NodeId, u64> = BTreeMap::new();
     ring.lists().iter().flatten().for_each(|&node| *held.entry(node).or_default() += 1);
@@ -60,14 +60,14 @@ pub(super) fn skew_permille(ring: &Ring, ideal_millireplicas: &BTreeMap<NodeId, 
     u32::try_from(over.max().unwrap_or(0)).unwrap_or(u32::MAX)
 }
 
-/// The shares that the weights give the members as they are, in thousandths of a replica.
+/// The ideal shares of the current members, in thousandths of a replica.
 pub(super) fn ideals_before(ground: &Ground<'_>) -> BTreeMap<NodeId, u64> {
     let candidates = candidates(ground.members);
     let n = replicas(ground.quorum, candidates.len());
     ideal_millireplicas(ground.ring, &candidates, n).unwrap_or_default()
 }
 
-/// How many replicas each partition can have among so many nodes: N, unless there are fewer.
+/// N, capped at the number of nodes.
 pub(super) fn replicas(quorum: Quorum, nodes: usize) -> u8 {
     u8::try_from(nodes).unwrap_or(u8::MAX).min(quorum.n())
 }

@@ -11,7 +11,7 @@ use super::survey::zone_count;
 use super::zone_loss;
 use crate::ring::Ring;
 
-/// All of them, the gravest first.
+/// Returns all warnings, most severe first.
 pub(super) fn warnings(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow, after: &Ring) -> Vec<String> {
     let replicas = [resize(ground, draft), few_replicas(draft), few_zones(ground, draft)];
     let rest = [paused(ground, flow), nothing(draft, flow)];
@@ -25,7 +25,7 @@ pub(super) fn warnings(ground: &Ground<'_>, draft: &Draft<'_>, flow: &Flow, afte
     whole.chain(heirs).chain(zones).chain(unknown_sizes(ground, flow)).collect()
 }
 
-/// Older tools have no other way to show it.
+/// Reports a change of N as a warning, because older tools have no other way to show it.
 fn resize(ground: &Ground<'_>, draft: &Draft<'_>) -> Option<String> {
     let (before, after) = (ground.quorum, draft.quorum);
     if before.n() != after.n() {
@@ -83,7 +83,8 @@ fn new_zones(ground: &Ground<'_>, draft: &Draft<'_>) -> Vec<String> {
     new.map(|member| format!("{} adds a new zone, {}", member.name, member.zone)).collect()
 }
 
-/// Without its report a node's copies are guessed by the others', and its disk is not looked at.
+/// Without a node's report, its replica sizes are estimated from other nodes and its free space is not
+/// checked.
 fn unknown_sizes(ground: &Ground<'_>, flow: &Flow) -> Option<String> {
     let involved = flow.moves.iter().flat_map(|moved| moved.before.iter().chain(&moved.after));
     let silent: BTreeSet<NodeId> = involved.copied().filter(|&node| ground.load(node).is_none()).collect();

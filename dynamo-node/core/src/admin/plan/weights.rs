@@ -17,12 +17,13 @@ const MICRO: u64 = 1_000_000;
 pub(super) struct Weights(BTreeMap<NodeId, u64>);
 
 impl Weights {
-    /// Those that the members are to have as staged.
+    /// The weights after the staged changes.
     pub(super) fn staged(draft: &Draft<'_>) -> Self {
         Self(draft.members.iter().map(|(&node, member)| (node, micro(member.weight))).collect())
     }
 
-    /// Those that the same members have now: nothing for nodes that join, the successor's for whom it replaces.
+    /// The current weights of the final members. Joiners have 0, and a replacement has the weight that it
+    /// inherits.
     pub(super) fn now(ground: &Ground<'_>, draft: &Draft<'_>) -> Self {
         let inherits = |node| draft.heirs.values().any(|&heir| heir == node);
         let now = |(&node, member): (&NodeId, &crate::state::Member)| {
@@ -32,7 +33,7 @@ impl Weights {
         Self(draft.members.iter().map(now).collect())
     }
 
-    /// So many of so many steps from these to those.
+    /// Interpolates `step / steps` of the way to `other`.
     pub(super) fn towards(&self, other: &Self, step: u64, steps: u64) -> Self {
         let between = |(&node, &from): (&NodeId, &u64)| {
             let to = other.0.get(&node).copied().unwrap_or(from);
@@ -41,8 +42,8 @@ impl Weights {
         Self(self.0.iter().map(between).collect())
     }
 
-    /// By what each node holds now, of those that stay and whose weight nobody has staged: so that they give up no more than
-    /// those that come or change take in.
+    /// Weights the remaining members by their current replica counts, unless their weight is staged. They
+    /// then give up only what joining and reweighted nodes receive.
     pub(super) fn as_held(&self, ground: &Ground<'_>, draft: &Draft<'_>, staged: &[Change]) -> Option<Self> {
         let is_said =
             |name| staged.iter().any(|change| matches!(change, Change::Weight { node, .. } if node == name));
@@ -60,8 +61,8 @@ impl Weights {
         Some(wanted)
     }
 
-    /// By the room on the disks: what is stored and what is free. `None`: somebody has not reported, or these weights are
-    /// within a tenth of it.
+    /// Weights by disk capacity, stored plus free bytes. `None` if a node has not reported, or the weights
+    /// are already within 10%.
     pub(super) fn by_disk(&self, ground: &Ground<'_>) -> Option<Self> {
         let room = |&node: &NodeId| {
             let load = ground.load(node)?;
@@ -69,7 +70,7 @@ impl Weights {
         };
         let rooms: BTreeMap<NodeId, u64> = self.0.keys().map(room).collect::<Option<_>>()?;
         let most = rooms.values().copied().max().filter(|&most| most > 0)?;
-        // In hundredths of the largest: disks that are sold as the same size differ by less.
+        // Round to hundredths of the largest disk. Disks of the same nominal size differ by less.
         let hundredths = |room: u64| (u128::from(room) * 100 / u128::from(most)).max(1);
         let rooms: BTreeMap<NodeId, u128> =
             rooms.into_iter().map(|(node, room)| (node, hundredths(room))).collect();
@@ -81,8 +82,8 @@ impl Weights {
         differ(ratios).then_some(wanted)
     }
 
-    /// By what the nodes report to store: those whose replicas are heavier than the average get fewer of them. `None`: too
-    /// few have reported, or their loads are within a tenth of their weights.
+    /// Weights by stored bytes: nodes with larger replicas than average get fewer of them. `None` if a node
+    /// has not reported, or loads already match the weights within 10%.
     pub(super) fn by_load(&self, ground: &Ground<'_>, draft: &Draft<'_>) -> Option<Self> {
         let mut held: BTreeMap<NodeId, u64> = BTreeMap::new();
         ground.ring.lists().iter().flatten().for_each(|&node| *held.entry(node).or_default() += 1);
@@ -102,21 +103,21 @@ impl Weights {
             let (before, stored) = (u128::from(*weight), u128::from(stored).max(1));
             let even = before.saturating_mul(bytes).saturating_mul(u128::from(held))
                 / replicas.saturating_mul(stored).max(1);
-            // A report is of one moment: never more than double or halve a share by it.
+            // A report is only a snapshot, so it at most doubles or halves a share.
             *weight = u64::try_from(even.clamp(before / 2, before * 2)).unwrap_or(*weight);
         }
         Some(wanted)
     }
 
-    /// The same shares, in numbers ten times as large: nothing moves, and later weights can differ by less.
+    /// Multiplies all weights by ten, which moves no data but allows finer adjustments.
     pub(super) fn finer(&self) -> Option<Self> {
         let finer = Self(self.0.iter().map(|(&node, weight)| (node, weight * 10)).collect());
         let fits = finer.0.values().all(|&weight| weight <= micro(WEIGHT_MAX));
         fits.then_some(finer)
     }
 
-    /// The changes that give these weights along with what is staged. Weights that are staged already give way; a successor's
-    /// cannot be changed along with its coming, and then all keep their scale.
+    /// Combines the staged changes with those that set these weights, replacing any staged weights. A
+    /// replacement's weight cannot change in the same plan, so weights are not rescaled if there is one.
     pub(super) fn changes(&self, ground: &Ground<'_>, draft: &Draft<'_>, staged: &[Change]) -> Vec<Change> {
         let whole = self.whole(draft.heirs.is_empty());
         let weight_of = |name: &Name| {
@@ -140,8 +141,8 @@ impl Weights {
         kept.chain(weighed).collect()
     }
 
-    /// In whole numbers: as they are if they are whole; otherwise by a common factor that makes the greatest the greatest
-    /// there is, in lowest terms.
+    /// Rounds to integers. Fractional weights are first scaled so that the largest is the maximum, then
+    /// reduced to lowest terms.
     fn whole(&self, may_scale: bool) -> BTreeMap<NodeId, u32> {
         let most = self.0.values().copied().max().unwrap_or(0).max(1);
         let is_whole =
@@ -165,7 +166,7 @@ fn micro(weight: u32) -> u64 {
     u64::from(weight) * MICRO
 }
 
-/// One over the other, in millionths.
+/// `one / other`, in millionths.
 fn ratio(one: u64, other: u64) -> Option<u128> {
     (u128::from(one) * u128::from(MICRO)).checked_div(u128::from(other))
 }

@@ -7,7 +7,8 @@ use super::layers::Layers;
 use super::layout::Layout;
 use super::quota::Quotas;
 
-/// Carries out chains of at most so many moves each until none is left, or so many replicas have moved in all.
+/// Applies chains of at most `chain_max` moves, until none is left or `moves_max` replicas have moved in
+/// total.
 pub(super) fn pass_on(layout: &mut Layout<'_>, quotas: &Quotas, moves_max: usize, chain_max: usize) {
     loop {
         let budget = moves_max.saturating_sub(layout.moved());
@@ -28,13 +29,13 @@ struct Round<'r, 'a> {
     layers: Layers,
     layout: &'r mut Layout<'a>,
     quotas: &'r Quotas,
-    /// The places that each member has not tried to give yet, once it began.
+    /// Each member's untried slots. Filled on its first visit.
     left: Vec<Vec<usize>>,
     began: Vec<bool>,
 }
 
 impl Round<'_, '_> {
-    /// Whether there were any. The fullest give first.
+    /// Applies chains, starting from the fullest members. Returns whether there were any.
     fn carry_out(&mut self, mut above: Vec<usize>, moves_max: usize) -> bool {
         self.left = vec![Vec::new(); self.layout.members().len()];
         self.began = vec![false; self.layout.members().len()];
@@ -53,8 +54,8 @@ impl Round<'_, '_> {
         any
     }
 
-    /// A member hands over one place, to somebody who is short or who hands over one itself. Whether it could. As deep as
-    /// there are layers.
+    /// Moves one slot to a member that is below quota, or that can pass on a slot itself. Returns whether it
+    /// succeeded. Recurses once per layer.
     fn give(&mut self, giver: usize) -> bool {
         while let Some(place) = self.next_place(giver) {
             let Some(taker) = self.taker(place, giver) else { continue };
@@ -74,7 +75,7 @@ impl Round<'_, '_> {
         self.left.get_mut(member)?.pop()
     }
 
-    /// Somebody who can take a place and keep to its quota, or make room for it.
+    /// Finds a member that can take a slot within its quota, if necessary by passing on another.
     fn taker(&mut self, place: usize, giver: usize) -> Option<usize> {
         loop {
             let taker = self.layers.taker(self.layout, place, giver)?;
@@ -83,7 +84,7 @@ impl Round<'_, '_> {
             } else {
                 self.give(taker)
             };
-            // Chains of one round may come in each other's way; then the taker is left short, for the next round.
+            // Chains of one round can conflict. The receiver then stays below quota until the next round.
             if has_room && self.layout.gap(self.layout.partition(place), giver).takes(taker) {
                 return Some(taker);
             }

@@ -9,12 +9,11 @@ use super::queue::Queue;
 use super::quota::Quotas;
 use super::table::{Table, scatter};
 
-/// How many of those next in line are looked at, at most, for one that does not hold a neighbouring partition. Never all of a
-/// zone: two that can only take turns would each always meet the same nodes of other zones.
+/// How many queued members are searched for one without an adjacent partition. It is never a whole zone: two
+/// members that strictly alternate would always share lists with the same nodes of other zones.
 const LOOK_AHEAD: usize = 6;
 
-/// Fills every place. Members stay within their quotas as far as the zones of the lists allow on the first try; what is
-/// over then is for others to carry on.
+/// Fills every slot, within quotas where zone constraints allow a greedy choice. Later steps move any excess.
 pub(super) fn fill(layout: &mut Layout<'_>, quotas: &Quotas) {
     let partitions = partitions_to_fill(layout);
     if partitions.is_empty() {
@@ -32,7 +31,7 @@ pub(super) fn fill(layout: &mut Layout<'_>, quotas: &Quotas) {
     fill_beyond_quotas(layout, quotas, &partitions);
 }
 
-/// Whoever is least full takes the places for which nobody is left who is short and fits.
+/// Gives the remaining slots, which no member below quota may take, to the least full members.
 fn fill_beyond_quotas(layout: &mut Layout<'_>, quotas: &Quotas, partitions: &[usize]) {
     let left: Vec<usize> = partitions.iter().flat_map(|&partition| empty_places(layout, partition)).collect();
     if left.is_empty() {
@@ -65,8 +64,8 @@ fn empty_places(layout: &Layout<'_>, partition: usize) -> Vec<usize> {
     empty.map(|(_, place)| place).collect()
 }
 
-/// Who takes the next empty place of a list: of the first zone that may, the first who may; of a few in a row rather one
-/// that holds no neighbouring partition.
+/// Chooses the member for a list's next empty slot from the first eligible zone. Among its first few eligible
+/// members, one without an adjacent partition is preferred.
 fn next(layout: &Layout<'_>, queue: &Queue, partition: usize) -> Option<usize> {
     let gap = layout.gap(partition, NOBODY);
     queue.zones().filter(|&(_, zone)| gap.takes_zone(zone)).find_map(|(_, zone)| {
@@ -76,16 +75,16 @@ fn next(layout: &Layout<'_>, queue: &Queue, partition: usize) -> Option<usize> {
     })
 }
 
-/// What members that are short wish for.
+/// Schedules the members below quota over the empty slots.
 #[derive(Debug)]
 struct Wishes {
     queue: Queue,
-    /// Replicas that each member is short of, and those that it was given.
+    /// Each member's initial deficit, and how many replicas it has been given.
     short: Table<usize>,
     given: Table<usize>,
     zones_short: Table<usize>,
     zones_given: Table<usize>,
-    /// How many lists have empty places.
+    /// The number of lists with empty slots.
     lists: usize,
 }
 
@@ -119,7 +118,7 @@ impl Wishes {
         self.queue_zone(zone);
     }
 
-    /// The k-th wish is due in the k-th of as many parts of the way as the member is short of, anywhere in it.
+    /// A member with deficit d gets its k-th slot at a pseudorandom point in the k-th of d equal intervals.
     fn queue_up(&mut self, member: usize, zone: usize) {
         let (given, short) = (self.given.at(member), self.short.at(member));
         let shaken = scatter(member, given) & 0xffff;
@@ -127,8 +126,8 @@ impl Wishes {
         self.queue.set(member, zone, (given < short).then_some(due));
     }
 
-    /// The k-th wish of a zone is due before (k + 1) parts; less shaken the more often it must be on a list, so that one that
-    /// must be on all of them misses none.
+    /// A zone's k-th slot is due after k + 1 intervals. The jitter shrinks as its deficit grows, so a zone
+    /// that must be on every list misses none.
     fn queue_zone(&mut self, zone: usize) {
         let (given, short) = (self.zones_given.at(zone) as u64, self.zones_short.at(zone) as u64);
         let lists = (self.lists as u64).max(1);

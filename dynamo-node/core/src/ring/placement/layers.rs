@@ -8,28 +8,28 @@ use super::layout::{Gap, Layout};
 use super::members::NOBODY;
 use super::table::Table;
 
-/// Members of one distance.
+/// The members at one distance.
 #[derive(Debug)]
 struct Layer {
-    /// Zone by zone; only those who have not been found to lead nowhere.
+    /// Grouped by zone. Dead ends are removed.
     zones: Vec<(usize, Vec<usize>)>,
-    /// How many moves it is away.
+    /// The distance in moves.
     moves: usize,
 }
 
-/// Members by distance, as far as the nearest that are short of their quotas.
+/// Members by distance, up to the nearest ones below quota.
 #[derive(Debug)]
 pub(super) struct Layers {
-    /// The nearest first.
     near_to_far: Vec<Layer>,
-    /// The layer of each member; [`NOBODY`]: it is in none, or leads nowhere.
+    /// Each member's layer, or [`NOBODY`] if it is unreached or a dead end.
     rank: Table<usize>,
-    /// The first layer of every number of moves.
+    /// The index of the first layer at each number of moves.
     first: Vec<usize>,
 }
 
 impl Layers {
-    /// From members that hold too much to the nearest that are short, at most so many moves away; `None`: none are.
+    /// Searches from the members above quota to the nearest below quota. `None` if there is none within
+    /// `moves_max` moves.
     pub(super) fn new(
         layout: &Layout<'_>,
         from: Vec<usize>,
@@ -86,12 +86,12 @@ impl Layers {
         self.near_to_far.last().map_or(0, |layer| layer.moves)
     }
 
-    /// Whether a member is at the end.
+    /// Whether a member is in the last layer.
     pub(super) fn is_last(&self, member: usize) -> bool {
         self.rank.at(member) + 1 == self.near_to_far.len()
     }
 
-    /// A member of the next layer who may take a place from its holder, at the cost of its layer.
+    /// Finds a member of the next layer that may take this slot at that layer's cost.
     pub(super) fn taker(&self, layout: &Layout<'_>, place: usize, giver: usize) -> Option<usize> {
         let (partition, rank) = (layout.partition(place), self.rank.at(giver));
         let moves = self.near_to_far.get(rank)?.moves;
@@ -106,7 +106,7 @@ impl Layers {
         back.or_else(|| further()?.taker(&gap))
     }
 
-    /// A member has been found to lead nowhere.
+    /// Removes a dead end.
     pub(super) fn drop_member(&mut self, member: usize, zone: usize) {
         let layer = self.near_to_far.get_mut(self.rank.at(member));
         let members = layer.and_then(|layer| layer.zones.iter_mut().find(|(other, _)| *other == zone));
@@ -124,10 +124,10 @@ impl Layer {
     }
 }
 
-/// Who has not been reached yet.
+/// The state of the breadth-first search.
 #[derive(Debug)]
 struct Search {
-    /// Zone by zone, ascending; only zones that have any.
+    /// Grouped by zone and sorted. Empty zones are omitted.
     unreached: Vec<(usize, Vec<usize>)>,
 }
 
@@ -139,7 +139,8 @@ impl Search {
         Self { unreached: unreached.collect() }
     }
 
-    /// Everyone who can take over a place that is moving anyway, or take back one that it lost.
+    /// Visits the members reachable at no cost: they take a slot that is moving anyway, or take back their
+    /// own.
     fn for_nothing(&mut self, layout: &Layout<'_>, givers: &[usize]) -> Vec<usize> {
         let mut reached = Vec::new();
         for &giver in givers {
@@ -157,7 +158,7 @@ impl Search {
         reached
     }
 
-    /// Everyone to whom one of these could hand a place.
+    /// Visits the members reachable with one move.
     fn by_a_move(&mut self, layout: &Layout<'_>, givers: &[usize]) -> Vec<usize> {
         let mut reached = Vec::new();
         for &giver in givers {

@@ -10,30 +10,30 @@ use super::members::{Members, NOBODY};
 use super::quota::Quotas;
 use super::table::Table;
 
-/// The replica lists, place by place. Place `partition * n + position` is one replica.
+/// The replica lists as a flat array. Slot `partition * n + position` is one replica.
 #[derive(Debug)]
 pub(super) struct Layout<'a> {
     members: &'a Members,
     before: &'a [Vec<NodeId>],
     n: usize,
-    /// How many places of a list may lie in a zone that the list has already.
+    /// How many slots of a list may repeat a zone.
     doubles_max: usize,
-    /// How many may lie in one zone.
+    /// The maximum number of a list's slots in one zone.
     zone_max: usize,
     places: Table<usize>,
-    /// The places that each member holds.
+    /// The slots that each member holds.
     held: Vec<Vec<usize>>,
-    /// Where each place stands among those of its holder.
+    /// Each slot's index in its member's `held` list.
     rank: Table<usize>,
-    /// How many replicas have a holder that did not hold them before.
+    /// The number of replicas assigned to a new node.
     moved: usize,
-    /// Whether a member lost its place in a partition, so that taking it back is no move.
+    /// For each partition, whether a member was displaced from it. Returning costs that member no move.
     disturbed: Table<bool>,
 }
 
 impl<'a> Layout<'a> {
-    /// What need not move: every list without those who are no members any more and, where it breaks a rule, without as few
-    /// as will mend it, first those who hold too much. A list that had more than N places loses them likewise.
+    /// Starts from the previous ring without its former members. A list that violates a constraint or is
+    /// longer than N loses as few members as possible, fullest first.
     pub(super) fn keeping(
         members: &'a Members,
         before: &'a Ring,
@@ -64,7 +64,7 @@ impl<'a> Layout<'a> {
         layout
     }
 
-    /// A list of N places as it can stay, [`NOBODY`] where somebody is wanted.
+    /// The valid part of a list as N slots, with [`NOBODY`] in the empty ones.
     fn keep(
         &mut self,
         partition: usize,
@@ -91,12 +91,12 @@ impl<'a> Layout<'a> {
         kept
     }
 
-    /// The position that a list should rather do without, if it breaks a rule: of those that break it, the one whose member
-    /// holds most beyond its quota.
+    /// The position to vacate if a list violates a constraint: that of the offending member furthest above
+    /// its quota.
     fn worst(&self, list: &[usize], held: &Table<usize>, quotas: &Quotas) -> Option<usize> {
         let too_many = list.iter().filter(|&&member| member != NOBODY).count() > self.n;
         let of_zone = |member: usize| in_zone(self.members, list, NOBODY, self.members.zone(member));
-        // The members of a zone with more than so many places break a rule.
+        // The offenders are the members of zones with more than this many slots.
         let zone_max = if present(list, NOBODY).any(|member| of_zone(member) > self.zone_max) {
             self.zone_max
         } else if doubles(self.members, list, NOBODY) > self.doubles_max {
@@ -113,42 +113,40 @@ impl<'a> Layout<'a> {
             .map(|(position, _)| position)
     }
 
-    /// Who may hold replicas.
     pub(super) fn members(&self) -> &'a Members {
         self.members
     }
 
-    /// N.
+    /// The replication factor.
     pub(super) fn n(&self) -> usize {
         self.n
     }
 
-    /// Q.
+    /// The number of partitions.
     pub(super) fn partitions(&self) -> usize {
         self.before.len()
     }
 
-    /// Replicas that have a new place.
+    /// The number of replicas assigned to a new node.
     pub(super) fn moved(&self) -> usize {
         self.moved
     }
 
-    /// A partition's list, [`NOBODY`] where a place is empty.
+    /// A partition's list, with [`NOBODY`] in empty slots.
     pub(super) fn list(&self, partition: usize) -> &[usize] {
         self.places.run(partition * self.n, self.n)
     }
 
-    /// The partition of a place.
     pub(super) fn partition(&self, place: usize) -> usize {
         place / self.n.max(1)
     }
 
-    /// The places that a member holds.
+    /// The slots that a member holds.
     pub(super) fn held(&self, member: usize) -> &[usize] {
         self.held.get(member).map_or(&[], Vec::as_slice)
     }
 
-    /// Who holds a place, and where it stands among those that it holds.
+    /// A slot's member, and its index in that member's `held` list.
     pub(super) fn standing(&self, place: usize) -> (usize, usize) {
         (self.places.at(place), self.rank.at(place))
     }
@@ -171,21 +169,21 @@ impl<'a> Layout<'a> {
         numbers.filter(move |member| *member != NOBODY && !self.list(partition).contains(member))
     }
 
-    /// Whether a member holds one of the partitions next to this one, so that walking on from here meets nobody new.
+    /// Whether a member holds an adjacent partition, so that a clockwise walk would find it twice.
     pub(super) fn is_near(&self, partition: usize, member: usize) -> bool {
         let count = self.partitions();
         let neighbours = [(partition + 1) % count, (partition + count - 1) % count];
         neighbours.iter().any(|&neighbour| self.list(neighbour).contains(&member))
     }
 
-    /// A list with a place free: an empty one, or the one of a member who would leave ([`NOBODY`]: none would).
+    /// The vacancy that `leaving` would create in a list. With [`NOBODY`], an existing empty slot.
     pub(super) fn gap(&self, partition: usize, leaving: usize) -> Gap<'_> {
         let list = self.list(partition);
         let may_double = self.doubles_max > 0 && doubles(self.members, list, leaving) < self.doubles_max;
         Gap { members: self.members, list, leaving, zone_max: if may_double { self.zone_max } else { 1 } }
     }
 
-    /// Gives a place to a member, in place of whoever holds it.
+    /// Assigns a slot to a member, displacing its current holder.
     pub(super) fn put(&mut self, place: usize, member: usize) {
         self.vacate(place);
         let Some(held) = self.held.get_mut(member) else { return };
@@ -197,8 +195,7 @@ impl<'a> Layout<'a> {
         }
     }
 
-    /// Puts members that stay on a list into the order in which they were on it before: one may have given up its place and
-    /// taken another's.
+    /// Restores the original order of the members that stay on each list, since they may have swapped slots.
     pub(super) fn restore_orders(&mut self) {
         for partition in 0..self.partitions() {
             let restored = self.restored(partition);
@@ -248,34 +245,34 @@ impl<'a> Layout<'a> {
     }
 }
 
-/// A list with a place free.
+/// A free slot in a list, for checking which members may take it.
 #[derive(Debug)]
 pub(super) struct Gap<'a> {
     members: &'a Members,
     list: &'a [usize],
     leaving: usize,
-    /// A zone with fewer places than this may take it.
+    /// A zone is eligible if it has fewer slots than this.
     zone_max: usize,
 }
 
 impl Gap<'_> {
-    /// Whether somebody of this zone may take the place.
+    /// Whether a member of this zone may take the slot.
     pub(super) fn takes_zone(&self, zone: usize) -> bool {
         in_zone(self.members, self.list, self.leaving, zone) < self.zone_max
     }
 
-    /// Whether a member of a zone that may take the place may do so itself.
+    /// Whether a member is not on the list yet.
     pub(super) fn lacks(&self, member: usize) -> bool {
         !self.list.contains(&member)
     }
 
-    /// Whether this member may take the place.
+    /// Whether a member may take the slot.
     pub(super) fn takes(&self, member: usize) -> bool {
         self.lacks(member) && self.takes_zone(self.members.zone(member))
     }
 }
 
-/// How many places of a list lie in a zone that an earlier place has already.
+/// Counts the slots of a list that repeat an earlier slot's zone.
 fn doubles(members: &Members, list: &[usize], leaving: usize) -> usize {
     let is_double = |&(position, member): &(usize, usize)| {
         let zone = members.zone(member);
@@ -287,12 +284,12 @@ fn doubles(members: &Members, list: &[usize], leaving: usize) -> usize {
     present.filter(is_double).count()
 }
 
-/// How many places of a list lie in a zone.
+/// Counts the slots of a list in one zone.
 fn in_zone(members: &Members, list: &[usize], leaving: usize, zone: usize) -> usize {
     present(list, leaving).filter(|&member| members.zone(member) == zone).count()
 }
 
-/// The members of a list but for one.
+/// The members of a list, except `leaving`.
 fn present(list: &[usize], leaving: usize) -> impl Iterator<Item = usize> + '_ {
     list.iter().copied().filter(move |&member| member != NOBODY && member != leaving)
 }

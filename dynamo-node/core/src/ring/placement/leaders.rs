@@ -10,7 +10,7 @@ use super::layout::Layout;
 use super::members::NOBODY;
 use super::table::Table;
 
-/// Who is to be first on the list of every partition; [`NOBODY`] where there is no list. Few others than before.
+/// Chooses each partition's primary, changing few of them. An empty list gets [`NOBODY`].
 pub(super) fn balanced(layout: &Layout<'_>) -> Table<usize> {
     let mut leaders = Leadership::new(layout);
     for member in 0..layout.members().len() {
@@ -22,29 +22,29 @@ pub(super) fn balanced(layout: &Layout<'_>) -> Table<usize> {
     leaders.leaders
 }
 
-/// Which way a chain is looked for.
+/// The direction of a search.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Way {
-    /// From a member that is first too often.
+    /// From a member with too many primaries.
     Giving,
-    /// From a member that is first too seldom.
+    /// From a member with too few primaries.
     Taking,
 }
 
-/// How a search came to a member.
+/// The edge by which a search reached a member.
 #[derive(Debug, Clone, Copy, Default)]
 struct Link {
     from: usize,
     partition: usize,
-    /// Which search that was.
+    /// The number of that search.
     search: usize,
 }
 
-/// Who is first where.
+/// The working assignment of primaries.
 #[derive(Debug)]
 struct Leadership<'a> {
     layout: &'a Layout<'a>,
-    /// By partition.
+    /// Indexed by partition.
     leaders: Table<usize>,
     counts: Table<usize>,
     links: Table<Link>,
@@ -75,7 +75,7 @@ impl<'a> Leadership<'a> {
         self.layout.load(member).div_ceil(self.layout.n().max(1))
     }
 
-    /// Whether a member is first too often, or too seldom.
+    /// Whether a member has too many or too few primaries, depending on `way`.
     fn is_beyond(&self, member: usize, way: Way) -> bool {
         match way {
             Way::Giving => self.count(member) > self.most(member),
@@ -83,9 +83,10 @@ impl<'a> Leadership<'a> {
         }
     }
 
-    /// Exchanges first positions with whoever can make up for them at once: the chains of one step, in the order in which
-    /// [`Self::spread`] would find them. One way past the partitions finds all, since meanwhile nobody comes to make up for more;
-    /// a search for each would go past them thousands of times.
+    /// Applies all one-step paths, in the order in which [`Self::spread`] would find them.
+    ///
+    /// One pass finds them all, because no member gains slack meanwhile. A search per path would scan the
+    /// partitions thousands of times.
     fn exchange(&mut self, member: usize, way: Way) {
         let layout = self.layout;
         for &place in layout.held(member) {
@@ -107,8 +108,8 @@ impl<'a> Leadership<'a> {
         }
     }
 
-    /// One first position less, or more, for a member, by a shortest chain to one that can make up for it. Whether there
-    /// was any.
+    /// Moves one primary from or to `start`, along a shortest path to a member with slack. Returns whether
+    /// there was one.
     fn spread(&mut self, start: usize, way: Way) -> bool {
         self.searches += 1;
         self.links.set(start, Link { from: NOBODY, partition: 0, search: self.searches });
@@ -117,7 +118,8 @@ impl<'a> Leadership<'a> {
             for &place in self.layout.held(from) {
                 let partition = self.layout.partition(place);
                 let head = self.leaders.at(partition);
-                // Who gives looks at all who hold what it leads; who takes, at those who lead what it holds.
+                // When giving, visit the owners of the partitions that this member leads. When taking, visit
+                // the primaries of those that it holds.
                 let others = match way {
                     Way::Giving if head == from => self.layout.list(partition),
                     Way::Taking if head != from => std::slice::from_ref(&head),
@@ -158,7 +160,7 @@ impl<'a> Leadership<'a> {
         }
     }
 
-    /// Makes a holder of a partition its first.
+    /// Makes an owner the partition's primary.
     fn lead(&mut self, partition: usize, member: usize) {
         let old = self.leaders.at(partition);
         self.leaders.set(partition, member);

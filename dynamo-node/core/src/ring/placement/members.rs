@@ -7,13 +7,13 @@ use shared::id::{Name, NodeId};
 use super::table::Table;
 use super::{Candidate, NoPlacement};
 
-/// No member: an empty place, or nobody found.
+/// The member index for an empty slot or a failed lookup.
 pub(super) const NOBODY: usize = usize::MAX;
 
-/// Who may hold replicas.
+/// The candidates, addressed by dense indices.
 #[derive(Debug)]
 pub(super) struct Members {
-    /// Ascending, each once.
+    /// Sorted and deduplicated.
     nodes: Vec<NodeId>,
     weights: Vec<u32>,
     zones: Table<usize>,
@@ -21,7 +21,7 @@ pub(super) struct Members {
 }
 
 impl Members {
-    /// Numbers them; refuses those that cannot carry a ring.
+    /// Indexes the candidates. Fails if they cannot form a ring.
     pub(super) fn new(candidates: &[Candidate], n: u8) -> Result<Self, NoPlacement> {
         let mut sorted: Vec<&Candidate> = candidates.iter().collect();
         sorted.sort_by_key(|candidate| (candidate.node, &candidate.zone, candidate.weight));
@@ -47,17 +47,14 @@ impl Members {
         Ok(Self { nodes, weights, zones, by_zone })
     }
 
-    /// How many there are.
     pub(super) fn len(&self) -> usize {
         self.nodes.len()
     }
 
-    /// Their identities, in order.
     pub(super) fn nodes(&self) -> &[NodeId] {
         &self.nodes
     }
 
-    /// Their weights, in order.
     pub(super) fn weights(&self) -> &[u32] {
         &self.weights
     }
@@ -67,7 +64,6 @@ impl Members {
         &self.by_zone
     }
 
-    /// How many members a zone has.
     pub(super) fn in_zone(&self, zone: usize) -> usize {
         self.by_zone.get(zone).map_or(0, Vec::len)
     }
@@ -80,17 +76,15 @@ impl Members {
         if places >= n { minority } else { n }
     }
 
-    /// A member's zone.
     pub(super) fn zone(&self, member: usize) -> usize {
         self.zones.at(member)
     }
 
-    /// A member's number; [`NOBODY`] if it is none.
+    /// A node's index, or [`NOBODY`] if it is not a member.
     pub(super) fn number(&self, node: NodeId) -> usize {
         self.nodes.binary_search(&node).unwrap_or(NOBODY)
     }
 
-    /// A member's identity.
     pub(super) fn node(&self, member: usize) -> Option<NodeId> {
         self.nodes.get(member).copied()
     }

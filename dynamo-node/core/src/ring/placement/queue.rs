@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::table::Table;
 
-/// Members in the order of their keys, and zones in the order of theirs; least first.
+/// Zones, and the members within each zone, in ascending key order.
 #[derive(Debug)]
 pub(super) struct Queue {
     zones: BTreeSet<(u64, usize)>,
@@ -14,7 +14,6 @@ pub(super) struct Queue {
 }
 
 impl Queue {
-    /// An empty one.
     pub(super) fn new(members: usize, zones: usize) -> Self {
         Self {
             zones: BTreeSet::new(),
@@ -24,7 +23,7 @@ impl Queue {
         }
     }
 
-    /// Places a member; `None` takes it out.
+    /// Sets a member's key. `None` removes it.
     pub(super) fn set(&mut self, member: usize, zone: usize, key: Option<u64>) {
         let Some(members) = self.members.get_mut(zone) else { return };
         members.remove(&(self.member_keys.at(member), member));
@@ -34,7 +33,7 @@ impl Queue {
         }
     }
 
-    /// Places a zone; `None` takes it out.
+    /// Sets a zone's key. `None` removes it.
     pub(super) fn set_zone(&mut self, zone: usize, key: Option<u64>) {
         self.zones.remove(&(self.zone_keys.at(zone), zone));
         if let Some(key) = key {
@@ -43,7 +42,7 @@ impl Queue {
         }
     }
 
-    /// Places a zone where its first member stands; takes it out if it has none.
+    /// Gives a zone the key of its first member, or removes it if it is empty.
     pub(super) fn set_zone_by_first(&mut self, zone: usize) {
         let first = self.of_zone(zone).next().map(|(key, _)| key);
         self.set_zone(zone, first);

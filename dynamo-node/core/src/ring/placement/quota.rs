@@ -7,7 +7,7 @@
 use super::members::Members;
 use super::table::Table;
 
-/// What each member should hold.
+/// The target number of replicas for each member.
 #[derive(Debug)]
 pub(super) struct Quotas {
     /// In whole replicas; they add up to Q*N.
@@ -16,21 +16,21 @@ pub(super) struct Quotas {
     pub(super) ideal_millireplicas: Vec<u64>,
 }
 
-/// Replicas for a unit of weight, as an exact fraction.
+/// Replicas per unit of weight, as an exact fraction.
 #[derive(Debug, Clone, Copy)]
 struct Level {
     replicas: u128,
     weight: u128,
 }
 
-/// The least and the most replicas that a zone can hold.
+/// The minimum and maximum number of replicas in a zone.
 #[derive(Debug, Clone, Copy)]
 struct Bounds {
     least: u128,
     most: u128,
 }
 
-/// A member's ideal: whole replicas, and what is left over them.
+/// A member's ideal share, split into integer and fractional parts.
 #[derive(Debug, Clone, Copy)]
 struct Ideal {
     whole: usize,
@@ -40,41 +40,41 @@ struct Ideal {
 }
 
 impl Quotas {
-    /// The quotas of members that hold so many replicas now, of so many partitions. Rounding favours whoever holds more
-    /// than its whole part already: those replicas need not move.
+    /// Computes the quotas. Rounding favours members that already hold more than their integer part, since
+    /// those replicas need not move.
     pub(super) fn new(members: &Members, partitions: usize, n: usize, held: &Table<usize>) -> Self {
         let (bounds, ideals) = ideals(members, partitions, n);
         let ideal_millireplicas = ideals.iter().map(|ideal| ideal.millireplicas).collect();
         Self { replicas: round(members, &bounds, &ideals, held, n * partitions), ideal_millireplicas }
     }
 
-    /// The ideals alone, in thousandths of a replica.
+    /// The unrounded shares, in thousandths of a replica.
     pub(super) fn ideal_millireplicas(members: &Members, partitions: usize, n: usize) -> Vec<u64> {
         ideals(members, partitions, n).1.iter().map(|ideal| ideal.millireplicas).collect()
     }
 
-    /// A member's quota.
     pub(super) fn of(&self, member: usize) -> usize {
         self.replicas.at(member)
     }
 
-    /// How full a member is that holds so much, in units of 2^-32 of its quota.
+    /// `held` relative to the member's quota, in units of 2^-32.
     pub(super) fn fullness(&self, member: usize, held: usize) -> u64 {
         ((held as u64) << 32) / (self.of(member) as u64).max(1)
     }
 }
 
-/// What a zone can hold that may have so many replicas of a partition, of so many zones.
+/// The bounds of a zone that may hold up to `replicas_max` replicas of each partition.
 fn bounds(replicas_max: usize, zones: usize, n: usize, cap: u128) -> Bounds {
     if zones >= n {
         return Bounds { least: 0, most: cap };
     }
-    // Every list spans all zones, so each of the others takes a place at least.
+    // Every list spans all zones, so each other zone takes at least one slot.
     let places = replicas_max.min(n - zones + 1);
     Bounds { least: cap, most: places as u128 * cap }
 }
 
-/// The level of every zone: one for all, but for zones that it would press out of their bounds.
+/// Computes each zone's level by water-filling. All zones share one level, except those that it would push
+/// out of bounds.
 fn levels(members: &Members, bounds: &[Bounds], cap: u128, total: u128) -> Vec<Level> {
     let weights: Vec<Vec<u128>> = members.by_zone().iter().map(|zone| weights(members, zone)).collect();
     let mut fixed: Vec<Option<u128>> = vec![None; bounds.len()];
@@ -93,8 +93,8 @@ fn levels(members: &Members, bounds: &[Bounds], cap: u128, total: u128) -> Vec<L
     weights.iter().zip(&fixed).map(of_zone).collect()
 }
 
-/// Fixes the zones that stand outside their bounds at this level on the side where more is outside; the level then moves
-/// away from them, so that they stay outside. Whether there were any.
+/// Pins the out-of-bounds zones on the side with the larger violation. The level then moves away from them,
+/// so they stay pinned. Returns whether there were any.
 fn fix(
     fixed: &mut [Option<u128>],
     weights: &[Vec<u128>],
@@ -121,7 +121,7 @@ fn fix(
     below > 0 || above > 0
 }
 
-/// The level at which members of these weights hold so much together, none above the cap.
+/// The level at which members with these weights hold `total` replicas, none more than `cap`.
 fn fill(mut weights: Vec<u128>, cap: u128, total: u128) -> Level {
     weights.sort_by(|one, other| other.cmp(one));
     let mut level = Level { replicas: total, weight: weights.iter().sum() };
@@ -139,7 +139,7 @@ fn weights(members: &Members, zone: &[usize]) -> Vec<u128> {
     zone.iter().filter_map(weight).collect()
 }
 
-/// What zones can hold, and every member's ideal within that.
+/// Each zone's bounds, and each member's ideal share within them.
 fn ideals(members: &Members, partitions: usize, n: usize) -> (Vec<Bounds>, Vec<Ideal>) {
     let (cap, zones) = (partitions as u128, members.by_zone());
     let most = members.zone_replicas_max(n);
@@ -162,7 +162,7 @@ fn ideal(weight: u32, level: Option<Level>, cap: u128) -> Ideal {
     }
 }
 
-/// Whole replicas that add up: some members get one more than their whole part, within their zones' bounds.
+/// Rounds the shares up or down so that they sum to `total`, within the zones' bounds.
 fn round(
     members: &Members,
     bounds: &[Bounds],

@@ -9,13 +9,13 @@ use super::queue::Queue;
 use super::quota::Quotas;
 use super::table::scatter;
 
-/// How many of the emptiest are looked at for one that does not hold a neighbouring partition.
+/// How many of the emptiest members are searched for one without an adjacent partition.
 const LOOK_AHEAD: usize = 4;
 
-/// How many places that somebody could take are compared. More would find little better, and take long in large rings.
+/// How many candidate moves are compared. More would gain little, and be slow in large rings.
 const OFFERS: usize = 32;
 
-/// Hands over until nothing more can be or so many replicas have moved in all.
+/// Makes direct moves until none is possible, or `moves_max` replicas have moved in total.
 pub(super) fn shed(layout: &mut Layout<'_>, quotas: &Quotas, moves_max: usize) {
     let members = layout.members();
     let mut below = Queue::new(members.len(), members.by_zone().len());
@@ -28,7 +28,7 @@ pub(super) fn shed(layout: &mut Layout<'_>, quotas: &Quotas, moves_max: usize) {
         }
     }
     while let Some((_, giver)) = above.pop_last() {
-        // A giver that finds nobody does not come back: the chains look after it.
+        // A member without a direct move is left to `chain`.
         let Some(offer) = best_offer(layout, &below, &mut open, giver) else { continue };
         if layout.moved() + offer.moves > moves_max {
             continue;
@@ -47,19 +47,19 @@ fn queue_below(below: &mut Queue, layout: &Layout<'_>, quotas: &Quotas, member: 
     below.set_zone_by_first(zone);
 }
 
-/// A place that may pass to a taker. Ordered by what is better: an emptier taker, no neighbours, fewer moves.
+/// A candidate move. Better ones sort first: an emptier receiver, no adjacent partition, a lower cost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Offer {
     fullness: u64,
     is_near: bool,
-    /// 0 or 1: a place that is moving anyway costs nothing.
+    /// 0 if the slot is moving anyway, otherwise 1.
     moves: usize,
     place: usize,
     taker: usize,
 }
 
-/// The best of a few offers of a giver. Looks at its places from somewhere in the middle, so that what is given comes from
-/// all over the ring, and stops at one that is as good as can be.
+/// The best of a few candidate moves from `giver`. The search starts at a pseudorandom slot, to spread moves
+/// over the ring, and stops early at an optimal one.
 fn best_offer(layout: &Layout<'_>, below: &Queue, open: &mut Open, giver: usize) -> Option<Offer> {
     let (emptiest, _) = below.zones().next()?;
     let held = layout.held(giver);
@@ -80,7 +80,7 @@ fn best_offer(layout: &Layout<'_>, below: &Queue, open: &mut Open, giver: usize)
     best
 }
 
-/// The best taker of a place: the emptiest one who may.
+/// The move of a slot to the emptiest eligible member.
 fn offer(layout: &Layout<'_>, below: &Queue, giver: usize, place: usize) -> Option<Offer> {
     let partition = layout.partition(place);
     let gap = layout.gap(partition, giver);
@@ -95,10 +95,11 @@ fn offer(layout: &Layout<'_>, below: &Queue, giver: usize, place: usize) -> Opti
     })
 }
 
-/// The places that somebody may take, by holder and by where they stand among what it holds.
+/// For each member, the indices of its slots that may still be movable.
 ///
-/// A place that nobody could take stays so until its list changes: who is below its quota only ever becomes fewer. In a large ring
-/// nearly all places are such ones in the end, and looking at them for each hand-over would take longer than all the rest.
+/// An unmovable slot stays so until its list changes, because the set of members below quota only shrinks. In
+/// a large ring nearly all slots end up unmovable, and rescanning them for each move would dominate the run
+/// time.
 struct Open(Vec<BTreeSet<usize>>);
 
 impl Open {
@@ -106,7 +107,7 @@ impl Open {
         Self((0..layout.members().len()).map(|member| (0..layout.load(member)).collect()).collect())
     }
 
-    /// Once round, beginning there.
+    /// Iterates from `from`, wrapping around.
     fn ranks_from(&self, member: usize, from: usize) -> impl Iterator<Item = usize> + '_ {
         let ranks = self.0.get(member).into_iter();
         ranks.flat_map(move |ranks| ranks.range(from..).chain(ranks.range(..from)).copied())
@@ -118,12 +119,12 @@ impl Open {
         }
     }
 
-    /// Gives a place to a member, and opens the others of its list.
+    /// Moves a slot, and reopens all slots of its list.
     fn hand_over(&mut self, layout: &mut Layout<'_>, place: usize, taker: usize) {
         let (giver, rank) = layout.standing(place);
         let last = layout.load(giver).saturating_sub(1);
         if let Some(ranks) = self.0.get_mut(giver) {
-            // The last of them moves up.
+            // Mirror the layout's `swap_remove`.
             let is_last_open = ranks.remove(&last);
             ranks.remove(&rank);
             if is_last_open && rank != last {

@@ -1,16 +1,14 @@
 //! A vector with non-panicking indexing, for placement's inner loops.
 
-/// Values by index. Invariant: nobody asks beyond the length it was made with.
+/// A fixed-length vector. Callers must stay in bounds, which only tests and the `assertions` feature check.
 #[derive(Debug, Clone)]
 pub(super) struct Table<T>(Vec<T>);
 
 impl<T: Copy + Default> Table<T> {
-    /// So many times the same.
     pub(super) fn filled(value: T, len: usize) -> Self {
         Self(vec![value; len])
     }
 
-    /// The value there.
     pub(super) fn at(&self, index: usize) -> T {
         assert!(
             !cfg!(any(test, feature = "assertions")) || index < self.0.len(),
@@ -20,7 +18,6 @@ impl<T: Copy + Default> Table<T> {
         self.0.get(index).copied().unwrap_or_default()
     }
 
-    /// Another value there.
     pub(super) fn set(&mut self, index: usize, value: T) {
         assert!(
             !cfg!(any(test, feature = "assertions")) || index < self.0.len(),
@@ -32,12 +29,11 @@ impl<T: Copy + Default> Table<T> {
         }
     }
 
-    /// So many values from there.
+    /// The `len` values starting at `from`.
     pub(super) fn run(&self, from: usize, len: usize) -> &[T] {
         self.0.get(from..from + len).unwrap_or_default()
     }
 
-    /// All values, in order.
     pub(super) fn iter(&self) -> impl Iterator<Item = T> + '_ {
         self.0.iter().copied()
     }
@@ -49,7 +45,7 @@ impl<T> FromIterator<T> for Table<T> {
     }
 }
 
-/// Scatters: an even, fixed function of two numbers. Placement draws no randomness, and must not be regular either.
+/// Hashes two numbers for jitter. Placement must be deterministic, but not regular.
 pub(super) fn scatter(first: usize, second: usize) -> u64 {
     let mut bits = (first as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ (second as u64).rotate_left(32);
     for _ in 0..2 {

@@ -16,7 +16,7 @@ fn partitions(count: u32) -> Partitions {
     Partitions::new(count).unwrap()
 }
 
-/// Equal nodes, dealt out to so many zones.
+/// Nodes of equal weight, assigned to zones round-robin.
 fn equal_nodes(nodes: u64, zones: u64) -> Vec<Candidate> {
     (1..=nodes).map(|node| candidate(node, u8::try_from(node % zones).unwrap(), 1)).collect()
 }

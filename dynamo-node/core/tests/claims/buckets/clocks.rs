@@ -6,7 +6,6 @@ use shared::wire::admin::BucketPatch;
 use super::use_bucket;
 use crate::fixture::{Fixture, How};
 
-/// A year, in milliseconds.
 const YEAR_MS: i64 = 365 * 86_400_000;
 
 pub(super) fn of_clicks(nodes: u64) -> Fixture {

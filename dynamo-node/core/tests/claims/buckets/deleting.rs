@@ -1,4 +1,4 @@
-//! A deleted bucket goes with everything in it, wherever that lies, and comes back from nowhere.
+//! A deleted bucket's data is removed from every node, and never returns.
 
 use dynamo_core::message::Body;
 use shared::error::Failure;
@@ -13,7 +13,7 @@ use crate::fixture::{Fixture, How};
 
 const KEYS: usize = 60;
 
-/// A cluster with keys in `carts` and as many in `default`, of the same names.
+/// A cluster with the same keys in `carts` and `default`.
 fn filled(nodes: u64) -> (Fixture, shared::id::BucketId) {
     let mut fixture = Fixture::of(nodes);
     (0..KEYS).for_each(|key| drop(fixture.put(1, &format!("key-{key}"), "stays")));
@@ -59,7 +59,7 @@ fn a_deleted_bucket_goes_from_every_disk_and_nothing_else_does() {
     assert_gone(&fixture, 5, carts);
     assert_eq!(dropped(&mut fixture, 5), lay as u64);
     assert_default_is_whole(&mut fixture, 5);
-    // Replicas that have dropped are equal, and stay so: nobody has anything to ask of another.
+    // The replicas are equal after the removal, so anti-entropy fetches nothing.
     fixture.heard.clear();
     fixture.pass(130_000);
     let fetched =
@@ -106,13 +106,13 @@ fn a_bucket_of_the_same_name_is_another_and_empty() {
     assert_gone(&fixture, 3, carts);
 }
 
-/// Anti-entropy has no way to bring it back either: what the node still holds is passed over by the others.
+/// Anti-entropy cannot resurrect the bucket either, because peers skip its rows.
 #[test]
 fn a_node_that_was_away_drops_it_and_gives_it_to_nobody() {
     let (mut fixture, carts) = filled(3);
     fixture.stop(3);
     fixture.pass(6_000);
-    // Hints are kept for it, of both buckets.
+    // Create hints for node 3 in both buckets.
     fixture.update(1, "key-7", "goes too");
     fixture.used = None;
     fixture.update(1, "key-7", "stays");
@@ -133,7 +133,7 @@ fn a_node_that_was_away_drops_it_and_gives_it_to_nobody() {
     (2..=3).for_each(|node| assert_eq!(fixture.store(node).leaves(), leaves, "replicas are equal"));
 }
 
-/// It crashed in the middle, and nothing says how far it was: it looks again.
+/// Progress is not persisted, so a node that crashed during the removal scans again.
 #[test]
 fn a_start_goes_on_with_what_an_earlier_one_left() {
     let (mut fixture, carts) = filled(3);
@@ -142,7 +142,7 @@ fn a_start_goes_on_with_what_an_earlier_one_left() {
     fixture.pass(5_000);
     assert_gone(&fixture, 3, carts);
     fixture.stop(3);
-    // What it keeps of itself has the deletion; its rows are all there.
+    // Combine metadata from after the deletion with rows from before it.
     let kept = fixture.backup(3).kept;
     fixture.restore(3, Disk { kept, ..full });
     assert_eq!(left(&fixture, 3, carts).0, KEYS);
@@ -185,7 +185,7 @@ fn a_second_deletion_does_not_wait_for_the_first() {
     assert_default_is_whole(&mut fixture, 3);
 }
 
-/// Rule P8's other side: whoever keeps a hint of the bucket and has not heard of its end is neither believed nor stuck.
+/// A fallback that missed the deletion still holds a hint for the bucket (rule P8).
 #[test]
 fn a_hand_off_by_who_has_not_heard_of_it_neither_brings_it_back_nor_gets_stuck() {
     let mut fixture = Fixture::of(5);
@@ -196,7 +196,7 @@ fn a_hand_off_by_who_has_not_heard_of_it_neither_brings_it_back_nor_gets_stuck()
     fixture.pass(6_000);
     fixture.put(others[0], "cart", "milk");
     let keeper = (1..=5).find(|&node| fixture.hints(node, away) > 0).expect("somebody stands in for it");
-    // Its keeper hears nothing any more; the others delete the bucket, and the owner comes back.
+    // Isolate the fallback, delete the bucket, and restart the owner.
     (1..=5).filter(|&node| node != keeper).for_each(|node| fixture.split(keeper, node));
     let asked = (1..=5).find(|&node| node != keeper && node != away).unwrap();
     delete(&mut fixture, asked, carts).unwrap();
@@ -209,7 +209,7 @@ fn a_hand_off_by_who_has_not_heard_of_it_neither_brings_it_back_nor_gets_stuck()
     assert_gone(&fixture, 5, carts);
 }
 
-/// A write that is under way when its bucket goes is answered, and leaves nothing behind.
+/// The write gets a response, and leaves no data behind.
 #[test]
 fn a_write_that_waits_for_its_quorum_is_over_when_its_bucket_is() {
     let mut fixture = Fixture::of(3);
@@ -227,7 +227,7 @@ fn a_write_that_waits_for_its_quorum_is_over_when_its_bucket_is() {
     assert_gone(&fixture, 3, carts);
 }
 
-/// A coordinator that has not heard of the deletion asks replicas that have: it hears of it by their answer.
+/// The replicas' responses reveal the newer metadata version.
 #[test]
 fn a_coordinator_behind_the_times_learns_it_from_the_replicas() {
     let mut fixture = Fixture::of(3);

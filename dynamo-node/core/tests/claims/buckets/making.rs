@@ -1,4 +1,4 @@
-//! Buckets come and change: by whom, at which node, and who hears of it when.
+//! Creating and updating buckets, and the propagation of those changes.
 
 use shared::error::Failure;
 use shared::map::ConflictPolicy;
@@ -46,8 +46,8 @@ fn what_an_administrator_takes_for_granted_is_held_against_what_there_is() {
     );
 }
 
-/// Of two administrators who create the same bucket in one moment one is told that it is there already (rule P12); of two
-/// who create different ones both have theirs.
+/// One of two concurrent creations of the same bucket gets a conflict (rule P12). Creations of different
+/// buckets all succeed.
 #[test]
 fn two_administrators_at_once_make_no_bucket_twice_and_lose_none() {
     let mut fixture = Fixture::of(3);
@@ -79,8 +79,8 @@ fn settings_that_cannot_be_served_are_refused_in_words() {
     assert_eq!(fixture.declared(1).unwrap().state.version, 1, "nothing was declared");
 }
 
-/// riak_kv #1831: a joining node served before it had heard of the buckets. Here they are part of the document that makes it a
-/// member: there is no moment in which it has the one without the other.
+/// Buckets are part of the metadata that admits a node, so it cannot serve without knowing them, as a joiner
+/// did in riak_kv #1831.
 #[test]
 fn a_joining_node_has_the_buckets_before_it_serves() {
     let mut fixture = Fixture::of(3);
@@ -90,7 +90,7 @@ fn a_joining_node_has_the_buckets_before_it_serves() {
     let early = fixture.put_with(4, "early", Some("milk"), &How::default());
     assert!(matches!(early, Err(Failure::Waiting { .. })), "{early:?}");
     let operation = fixture.change(1, &[Change::Join { node: name("node-4"), weight: 1, zone: None }]);
-    // While it takes its share in, another one is made.
+    // Create another bucket during the join.
     let wish = wish("late", BucketExpects::Absent, BucketPatch::default());
     let Ok(Done::BucketSet { id: late, version, .. }) = fixture.admin(2, wish) else { panic!("not made") };
     let mut tries = 0;
@@ -110,8 +110,8 @@ fn a_joining_node_has_the_buckets_before_it_serves() {
     (0..30).for_each(|key| assert_eq!(fixture.get(4, &format!("key-{key}")), ["milk"]));
 }
 
-/// Rule P14: requests of a bucket that writes to one owner can be served by a single old owner that has not heard of the move.
-/// So all old owners have to have heard of it before anybody is filled; with the cluster's W two would be enough.
+/// Rule P14: with W=1, a single old owner that missed the move can acknowledge writes. So the fence needs all
+/// three old owners, instead of two.
 #[test]
 fn the_fence_of_a_moving_partition_knows_the_bucket_that_writes_to_one() {
     let finished = |patch: BucketPatch| {
@@ -149,7 +149,7 @@ fn the_fence_of_a_moving_partition_knows_the_bucket_that_writes_to_one() {
 fn an_administrator_whose_vote_is_lost_from_sight_is_told_what_came_of_it() {
     let mut fixture = Fixture::of(3);
     let carts = use_bucket(&mut fixture, "carts", BucketPatch::default());
-    // All three want something of the same version; whoever loses drafts anew on what won.
+    // All three propose on the same version, and the losers redraft on the winner.
     let results = fixture.admins(&[
         (
             1,

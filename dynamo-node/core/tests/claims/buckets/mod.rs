@@ -1,5 +1,5 @@
-//! Buckets (rules P5, P12): made, changed and deleted while the cluster runs; what requests go by; and what becomes of the data
-//! of a deleted one, wherever it lies.
+//! Buckets (rules P5 and P12): online creation, updates and deletion, and the effect of their settings on
+//! requests.
 
 mod clocks;
 mod deleting;
@@ -18,7 +18,7 @@ fn name(text: &str) -> Name {
     text.parse().unwrap()
 }
 
-/// What an administrator asks to have a bucket so.
+/// Builds the request that creates or updates a bucket.
 fn wish(bucket: &str, expects: BucketExpects, patch: BucketPatch) -> Admin {
     Admin::SetBucket { name: name(bucket), expects, patch: Box::new(patch) }
 }
@@ -30,10 +30,10 @@ fn set(fixture: &mut Fixture, node: u64, bucket: &str, patch: BucketPatch) -> Re
     }
 }
 
-/// Has requests go to a bucket that is created, or changed.
+/// Creates or updates a bucket, and directs further requests to it.
 fn use_bucket(fixture: &mut Fixture, bucket: &str, patch: BucketPatch) -> BucketId {
     let id = set(fixture, 1, bucket, patch).unwrap();
-    // Every node hears of it.
+    // Let the change reach every node.
     fixture.pass(500);
     fixture.used = Some(id);
     id
@@ -43,7 +43,7 @@ fn delete(fixture: &mut Fixture, node: u64, bucket: BucketId) -> AdminResult {
     fixture.admin(node, Admin::DeleteBucket { bucket })
 }
 
-/// How much of a bucket lies on a node's disk: objects, and hints for others.
+/// Counts a bucket's objects and hints on a node.
 fn left(fixture: &Fixture, node: u64, bucket: BucketId) -> (usize, usize) {
     let store = fixture.store(node);
     let objects = store.objects.keys().filter(|row| row.bucket() == bucket).count();

@@ -21,7 +21,7 @@ fn read(fixture: &mut Fixture) -> Got {
     fixture.get_with(1, "page", &How::default()).unwrap()
 }
 
-/// The write of a command, from a gateway whose clock is so far ahead.
+/// Builds a command's write, from a gateway whose clock is `ahead_ms` fast.
 fn request(fixture: &mut Fixture, command: Command, ahead_ms: u64, w: u8) -> Request {
     fixture.now_ms += 1;
     let (got, now_ms) = (command.reads_first().then(|| read(fixture)), fixture.now_ms + ahead_ms);

@@ -1,4 +1,4 @@
-//! What requests go by: the bucket's settings where they give none of their own; and what was written stays as it was written.
+//! Requests default to their bucket's settings, and changed settings never affect existing values.
 
 use shared::error::Failure;
 use shared::map::ConflictPolicy;
@@ -12,7 +12,7 @@ fn patch() -> BucketPatch {
     BucketPatch::default()
 }
 
-/// Rule P5: "The policy a sibling was written under is stamped in the sibling; merge reads records, never settings."
+/// Rule P5: each sibling records the policy that it was written under, and merging never reads settings.
 #[test]
 fn a_changed_policy_never_judges_anew_what_was_written_before() {
     let mut fixture = Fixture::of(3);
@@ -21,14 +21,14 @@ fn a_changed_policy_never_judges_anew_what_was_written_before() {
     fixture.put(2, "cart", "eggs");
     let before = fixture.object(1, "cart").unwrap();
     use_bucket(&mut fixture, "carts", BucketPatch { conflict_policy: Some(ConflictPolicy::Lww), ..patch() });
-    // A node comes back, is compared with the others, reads are repaired: none of it judges.
+    // Neither a restart, anti-entropy nor read repair applies the new policy.
     fixture.stop(3);
     fixture.pass(6_000);
     fixture.start(3);
     fixture.pass(6_000);
     assert_eq!(fixture.get(3, "cart"), ["eggs", "milk"]);
     assert_eq!(fixture.object(3, "cart").unwrap(), before);
-    // What is written from now on is under the new policy: of itself there is only one.
+    // New writes use the new policy, so only one of them survives.
     fixture.put(1, "cart", "bread");
     fixture.pass(50);
     fixture.put(2, "cart", "salt");
@@ -64,7 +64,7 @@ fn values_hide_after_the_buckets_time_to_live_unless_the_request_says_otherwise(
     let how = |ms| How { time_to_live_ms: Some(ms), ..How::default() };
     fixture.put_with(2, "for-ever", Some("x"), &how(0)).unwrap();
     fixture.put_with(3, "longer", Some("x"), &how(60_000)).unwrap();
-    // A changed setting is for what is written from then on.
+    // The change applies only to later writes.
     use_bucket(&mut fixture, "sessions", ttl(None));
     fixture.put(1, "since", "x");
     for key in ["by-bucket", "for-ever", "longer", "since"] {
@@ -83,7 +83,8 @@ fn values_hide_after_the_buckets_time_to_live_unless_the_request_says_otherwise(
     }
 }
 
-/// riak_kv #981: replicas that judged expiry by their own clocks never agreed. Here it is in the record: the same at all.
+/// The expiry time is part of the record. Replicas that derived it from their own clocks would never
+/// converge, as in riak_kv #981.
 #[test]
 fn the_same_expiry_is_stamped_at_every_replica_whatever_its_clock_says() {
     let mut fixture = Fixture::of(3);
@@ -134,7 +135,7 @@ fn a_write_that_would_add_a_sibling_too_many_is_refused_and_one_that_replaces_so
     assert_eq!(refusals, 1);
 }
 
-/// The limit is for writes: replicas take in what others hold, whatever it is (riak_kv #1156).
+/// The limit applies only to client writes, never to replication (compare riak_kv #1156).
 #[test]
 fn a_smaller_limit_keeps_no_siblings_from_being_repaired() {
     let mut fixture = Fixture::of(3);
@@ -186,7 +187,7 @@ fn a_bucket_goes_by_its_own_r_and_w_and_may_be_looser_than_the_cluster() {
     assert!(refused.is_err(), "the cluster's W is two");
 }
 
-/// Rule P7: a write of that bucket may be on one of the other owners alone, so that a node which was away asks both.
+/// Rule P7: with W=1 a write may be on only one other owner, so a restarted node must repair from both.
 #[test]
 fn a_restarted_node_is_compared_with_as_many_as_the_loosest_bucket_wants() {
     let compared = |loose: bool| {

@@ -193,7 +193,7 @@ fn a_counter_stays_exact_whenever_the_node_that_takes_it_over_is_wiped() {
     }
 }
 
-/// It used to abstain until it had repaired from the absent owner, which also blocked cancelling the change.
+/// Abstaining until it has repaired from the absent owner would also block cancelling the change.
 #[test]
 fn a_joiner_that_quarantines_leftovers_votes_after_its_transfer() {
     let mut fixture = cluster(3, 3);

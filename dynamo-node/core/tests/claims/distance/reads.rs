@@ -96,7 +96,7 @@ fn a_busy_node_asks_one_replica_and_a_near_one_if_there_is_one() {
             reads.filter(|said| fixture.zone_of(said.to.0) != fixture.zone_of(1)).count()
         };
         load(fixture);
-        // One get in sixteen asks everybody.
+        // One get in sixteen queries all owners.
         assert_eq!(load(fixture), 2_400 / 16 + if zones == 2 { 0 } else { 2_400 });
     }
 }

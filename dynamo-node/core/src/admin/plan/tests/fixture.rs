@@ -30,7 +30,7 @@ pub(super) struct Fixture {
 }
 
 impl Fixture {
-    /// So many members, of Q partitions with N replicas: partition p lies on the p-th node and the next ones.
+    /// Places partition p on the p-th node and the N-1 that follow it.
     pub(super) fn of(nodes: u64, partitions: u64, quorum: (u8, u8, u8)) -> Self {
         let n = u64::from(quorum.0).min(nodes);
         let list = |p: u64| (0..n).map(|at| NodeId((p + at) % nodes + 1)).collect();
@@ -62,14 +62,14 @@ impl Fixture {
         }
     }
 
-    /// A node that waits, configured for a zone.
+    /// Adds a waiting node that is configured for `zone`.
     pub(super) fn waits(mut self, node: u64, zone: &str) -> Self {
         self.waiting
             .insert(NodeId(node), Newcomer { name: called(node), address: address(node), zone: name(zone) });
         self
     }
 
-    /// A former member.
+    /// Adds a former member.
     pub(super) fn has_left(mut self, node: u64) -> Self {
         self.left.insert(NodeId(node), called(node));
         self

@@ -10,7 +10,7 @@ use shared::wire::plan::{Change, Objective};
 use super::super::{check::check, make, propose};
 use super::fixture::*;
 
-/// Members 1 to 5..8, nodes 11 to 13 wait, some weights and zones.
+/// Five to seven members with random weights and zones. Nodes 11 to 13 are waiting.
 fn fixture() -> impl Strategy<Value = Fixture> {
     let parts = (5..8_u64, 4..7_u32, 1..4_u8, proptest::collection::vec((1..4_u32, 0..4_u8), 8));
     parts.prop_map(|(nodes, q, n, traits)| {
@@ -43,7 +43,7 @@ fn change() -> impl Strategy<Value = Change> {
     ]
 }
 
-/// Those of the changes that fit, one on top of the other.
+/// Keeps the changes that are valid when staged in order.
 fn fitting(fixture: &Fixture, changes: Vec<Change>) -> Vec<Change> {
     let mut staged = Vec::new();
     for change in changes {
@@ -55,7 +55,7 @@ fn fitting(fixture: &Fixture, changes: Vec<Change>) -> Vec<Change> {
     staged
 }
 
-/// The same cluster as another node sees it, in the middle of something, at other limits.
+/// The same cluster with different observations, different transfer limits and an operation in progress.
 fn seen_otherwise(fixture: &Fixture, seed: &[(u8, u64, bool)]) -> Fixture {
     let mut other = fixture.clone();
     let nodes: Vec<u64> = fixture.members.keys().chain(fixture.waiting.keys()).map(|node| node.0).collect();

@@ -8,12 +8,12 @@ use shared::wire::plan::Change;
 use super::super::{check::check, make};
 use super::fixture::*;
 
-/// Four members; n5 waits, n9 was one once.
+/// Four members. n5 is waiting, and n9 has left.
 fn fixture() -> Fixture {
     Fixture::of(4, 16, (3, 2, 2)).waits(5, "z5").has_left(9)
 }
 
-/// Asserts that changes conflict with what is there, and that the reason has all of these words.
+/// Asserts that staging fails with a conflict whose reason contains all of `words`.
 #[track_caller]
 fn conflicts(fixture: &Fixture, staged: &[Change], new: &[Change], words: &[&str]) {
     match check(&fixture.ground(), staged, new) {
@@ -22,7 +22,7 @@ fn conflicts(fixture: &Fixture, staged: &[Change], new: &[Change], words: &[&str
     }
 }
 
-/// Asserts that changes are not allowed, and that the reason has all of these words.
+/// Asserts that staging is refused with a reason that contains all of `words`.
 #[track_caller]
 fn refused(fixture: &Fixture, staged: &[Change], new: &[Change], words: &[&str]) {
     match check(&fixture.ground(), staged, new) {
@@ -38,7 +38,7 @@ fn says(reason: &str, words: &[&str]) {
     }
 }
 
-/// What tells leave, replace and remove apart.
+/// Fragments of the explanation of leave, replace and remove.
 const ALL_THREE: [&str; 3] = ["decommission a live node", "partitions to a new node", "drop a dead node"];
 
 #[test]

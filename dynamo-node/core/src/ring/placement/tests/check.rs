@@ -18,7 +18,7 @@ pub(super) fn loads(ring: &Ring) -> BTreeMap<NodeId, u32> {
     loads
 }
 
-/// How often each node meets each other on a list.
+/// How many lists each pair of nodes shares.
 pub(super) fn partners(ring: &Ring) -> BTreeMap<NodeId, BTreeMap<NodeId, u32>> {
     let mut partners: BTreeMap<NodeId, BTreeMap<NodeId, u32>> = BTreeMap::new();
     for list in ring.lists() {
@@ -35,14 +35,14 @@ pub(super) fn zones(members: &[Candidate]) -> BTreeSet<&Name> {
     members.iter().map(|member| &member.zone).collect()
 }
 
-/// The most replicas of a partition that a zone may hold: a minority, if a list can be made so.
+/// The maximum replicas of a partition in one zone: a minority, if that is feasible.
 pub(super) fn zone_max(members: &[Candidate], n: u8) -> u8 {
     let minority = usize::from((n - 1) / 2);
     let of_zone = |zone: &Name| members.iter().filter(|member| member.zone == *zone).take(minority).count();
     if zones(members).into_iter().map(of_zone).sum::<usize>() >= usize::from(n) { (n - 1) / 2 } else { n }
 }
 
-/// N distinct members on every list, of as many zones as there can be, and not too many of any.
+/// Checks that every list has N distinct members in as many zones as possible, within the limit per zone.
 pub(super) fn keeps_the_rules(ring: &Ring, members: &[Candidate], n: u8) -> Result<(), TestCaseError> {
     let zone_of: BTreeMap<NodeId, &Name> = members.iter().map(|member| (member.node, &member.zone)).collect();
     for list in ring.lists() {
@@ -58,7 +58,7 @@ pub(super) fn keeps_the_rules(ring: &Ring, members: &[Candidate], n: u8) -> Resu
     Ok(())
 }
 
-/// Everybody is first on one in N of its partitions, rounded up or down.
+/// Checks that each node is the primary of 1/N of its partitions, up to rounding.
 pub(super) fn balances_first_positions(ring: &Ring, n: u8) -> Result<(), TestCaseError> {
     let firsts = ring.lists().iter().filter_map(|list| list.first());
     for (node, load) in loads(ring) {
@@ -75,7 +75,7 @@ pub(super) fn balances_first_positions(ring: &Ring, n: u8) -> Result<(), TestCas
     Ok(())
 }
 
-/// Who stays on a list stays in order; only one may have been put first.
+/// Checks that the nodes that stay on a list keep their order, except for a new primary.
 pub(super) fn keeps_orders(before: &Ring, after: &Ring) -> Result<(), TestCaseError> {
     for (before, after) in before.lists().iter().zip(after.lists()) {
         let stayed = |list: &[NodeId], other: &[NodeId]| -> Vec<NodeId> {
@@ -91,7 +91,7 @@ pub(super) fn keeps_orders(before: &Ring, after: &Ring) -> Result<(), TestCaseEr
     Ok(())
 }
 
-/// Replicas whose holder did not hold them before, and the fewest that these loads allow.
+/// The number of replicas moved, and the lower bound for these loads.
 pub(super) fn moves(before: &Ring, after: &Ring) -> (u32, u32) {
     let pairs = before.lists().iter().zip(after.lists());
     let moved = pairs.flat_map(|(before, after)| after.iter().filter(|node| !before.contains(node)));
@@ -100,13 +100,12 @@ pub(super) fn moves(before: &Ring, after: &Ring) -> (u32, u32) {
     (u32::try_from(moved.count()).unwrap(), loads(after).into_iter().map(gained).sum())
 }
 
-/// A count, to reckon with.
 pub(super) fn count(number: usize) -> f64 {
     f64::from(u32::try_from(number).unwrap())
 }
 
-/// The ideal shares, in replicas, as the definition has it and by bisection: everybody's share is its weight times one
-/// level, none above a replica of each partition; a zone beyond its bounds has a level of its own.
+/// Computes the ideal shares from their definition, by bisection. A share is the weight times a common level,
+/// capped at one replica per partition. A zone outside its bounds has its own level.
 pub(super) fn ideal(members: &[Candidate], partitions: usize, n: u8) -> BTreeMap<NodeId, f64> {
     let most = f64::from(zone_max(members, n));
     let (cap, n, zone_count) = (count(partitions), f64::from(n), count(zones(members).len()));
@@ -137,7 +136,7 @@ pub(super) fn ideal(members: &[Candidate], partitions: usize, n: u8) -> BTreeMap
     ideal
 }
 
-/// Where a function that grows reaches a value, between zero and twice a bound.
+/// Finds where an increasing function reaches `value`, between 0 and twice `bound`.
 fn bisect(held: impl Fn(f64) -> f64, value: f64, bound: f64) -> f64 {
     let (mut low, mut high) = (0.0, 2.0 * bound);
     for _ in 0..100 {

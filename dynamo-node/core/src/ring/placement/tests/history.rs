@@ -7,7 +7,7 @@ use shared::token::Partitions;
 use super::super::{Candidate, Placement, place, rearrange};
 use crate::ring::Ring;
 
-/// One thing that an administrator does. Members are chosen by a number, modulo how many there are.
+/// A membership change. Member indices are taken modulo the number of members.
 #[derive(Debug, Clone)]
 pub(super) enum Step {
     Join { zone: u8, weight: u32 },
@@ -18,7 +18,7 @@ pub(super) enum Step {
     ZoneLost(usize),
 }
 
-/// A founded cluster and what happens to it.
+/// An initial cluster and a sequence of changes.
 #[derive(Debug, Clone)]
 pub(super) struct History {
     pub(super) n: u8,
@@ -27,7 +27,7 @@ pub(super) struct History {
     pub(super) steps: Vec<Step>,
 }
 
-/// A change of the ring: from which, by whom, to which.
+/// The ring and members before and after one step.
 #[derive(Debug)]
 pub(super) struct Change {
     pub(super) before: Ring,
@@ -44,7 +44,7 @@ fn zone_name(zone: u8) -> shared::id::Name {
     format!("z{zone}").parse().unwrap()
 }
 
-/// Histories of rings of 2 to the power of so many partitions, at most.
+/// Generates histories with `2^log_partitions` partitions.
 pub(super) fn histories(
     zones: u8,
     log_partitions: std::ops::RangeInclusive<u32>,
@@ -72,12 +72,11 @@ pub(super) fn histories(
 }
 
 impl History {
-    /// The ring it starts from.
     pub(super) fn founded(&self) -> Ring {
         place(&self.founders, self.partitions, self.n).unwrap()
     }
 
-    /// Carries it out; steps that would leave too few are left out.
+    /// Applies the steps, skipping any that would leave fewer than N members.
     pub(super) fn changes(&self) -> Vec<Change> {
         let mut members_before = self.founders.clone();
         let mut before = self.founded();

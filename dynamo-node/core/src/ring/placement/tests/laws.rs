@@ -17,7 +17,7 @@ fn config(cases: u32) -> ProptestConfig {
     ProptestConfig { cases, ..ProptestConfig::default() }
 }
 
-/// Everybody holds its quota, and that is its ideal, rounded.
+/// Checks that every node holds its quota, and that the quota is its rounded ideal share.
 fn is_balanced(after: &Placement, members: &[Candidate], n: u8) -> Result<(), TestCaseError> {
     let loads = loads(&after.ring);
     let ideal = ideal(members, after.ring.lists().len(), n);
@@ -36,7 +36,7 @@ fn excess(placement: &Placement) -> u32 {
     loads(&placement.ring).iter().map(|(node, load)| load.saturating_sub(placement.quotas[node])).sum()
 }
 
-/// Replicas that no ring of these members can leave where they are.
+/// The number of replicas that must move in any valid ring of these members.
 fn must_move(before: &Ring, members: &[Candidate], n: u8) -> u32 {
     let n = usize::from(n);
     let spare = n - n.min(zones(members).len());
@@ -48,7 +48,7 @@ fn must_move(before: &Ring, members: &[Candidate], n: u8) -> u32 {
     u32::try_from(before.lists().iter().map(wanted).sum::<usize>()).unwrap()
 }
 
-/// The most that any zone holds, of the partitions.
+/// The load of the fullest zone, as a fraction of the partition count.
 fn fullest_zone(ring: &Ring, members: &[Candidate]) -> f64 {
     let loads = loads(ring);
     let mut held: BTreeMap<_, u32> = BTreeMap::new();
@@ -58,7 +58,7 @@ fn fullest_zone(ring: &Ring, members: &[Candidate]) -> f64 {
     f64::from(held.into_values().max().unwrap_or(0)) / count(ring.lists().len())
 }
 
-/// Whether some member's zone became another: then replicas must move however the shares stay.
+/// Whether a member changed zones, which forces moves even if shares stay the same.
 fn changes_a_zone(change: &Change) -> bool {
     let zones: BTreeMap<NodeId, _> =
         change.members_before.iter().map(|member| (member.node, &member.zone)).collect();
@@ -83,8 +83,8 @@ proptest! {
             prop_assert_eq!((after.replicas_moved, after.replicas_moved_least), (moved, least));
             let fewest = fewest_moves(before, members, n, &after.quotas);
             prop_assert!(fewest.is_some(), "the quotas cannot be met");
-            // Going back from a place that is moving counts as nothing, though it would save a move: on one ring of
-            // some thousands that costs one move, or two where zones change.
+            // Undoing a move counts as free, although it would save one. In one of a few thousand rings that
+            // costs an extra move, or two if zones change.
             let fewest = fewest.unwrap_or(0);
             let slack = if changes_a_zone(&change) { 4 } else { 2 };
             let most = (fewest * 21 / 20).max(fewest + slack);
@@ -176,8 +176,8 @@ proptest! {
         }
     }
 
-    /// Where a zone is on nearly every list, no ring can be ready for every change at the bound: a list that lacks the zone
-    /// must get it, and lost the leaving node only if the two happened to meet. Elsewhere the bound is met.
+    /// The bound is not always reachable if a zone is on nearly every list: a list without that zone must
+    /// gain it, whether or not it contained the leaving node.
     #[test]
     fn moves_are_within_five_percent_of_the_bound_while_no_zone_is_nearly_everywhere(
         history in histories(8, 8..=10),

@@ -9,7 +9,7 @@ use super::super::Candidate;
 use super::check::zone_max;
 use crate::ring::Ring;
 
-/// What it is worth that a list reaches a zone, where every list must reach all: more than all moves together.
+/// The reward for covering a zone when every list must span all zones. It outweighs all moves together.
 const REACHED: i64 = 1_000_000;
 
 struct Edge {
@@ -30,7 +30,7 @@ impl Network {
         self.from.len() - 1
     }
 
-    /// Every edge is followed by its way back.
+    /// Adds an edge, followed by its residual edge.
     fn edge(&mut self, from: usize, to: usize, capacity: i64, cost: i64) {
         self.from[from].push(self.edges.len());
         self.edges.push(Edge { to, capacity, cost });
@@ -38,7 +38,7 @@ impl Network {
         self.edges.push(Edge { to: from, capacity: 0, cost: -cost });
     }
 
-    /// Sends one unit along a cheapest way; its cost.
+    /// Sends one unit along a cheapest path, and returns its cost.
     fn send_one(&mut self, source: usize, sink: usize) -> Option<i64> {
         let mut best = vec![(i64::MAX, usize::MAX); self.from.len()];
         best[source].0 = 0;
@@ -67,7 +67,7 @@ impl Network {
     }
 }
 
-/// The fewest moves from a ring to any that keeps the rules and meets these quotas; `None`: there is none.
+/// The fewest moves to any valid ring with these quotas, or `None` if there is no such ring.
 pub(super) fn fewest_moves(
     before: &Ring,
     members: &[Candidate],
