@@ -116,7 +116,7 @@ fn page(node: u64, nodes: u64, second: u64) -> Result<Page, Failure> {
     })
 }
 
-/// Times over three orders of magnitude, a little different each time.
+/// Latencies spanning three orders of magnitude, varied by `seed`.
 fn histogram(seed: u64) -> Result<Histogram, Failure> {
     let bucket = |place: u32| {
         let shift = u32::try_from(seed % 7).unwrap_or(0);

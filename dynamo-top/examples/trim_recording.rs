@@ -18,10 +18,10 @@ use shared::wire::telemetry::{Packed, Page};
 
 type Failure = Box<dyn std::error::Error>;
 
-/// How many keys stay of each second of a node.
+/// Hot keys kept per sample.
 const KEYS: usize = 2;
 
-/// Bits of a time that stay after the leading one.
+/// Bits of a latency kept after the leading one.
 const BITS: u32 = 2;
 
 fn main() -> Result<(), Failure> {
@@ -35,11 +35,11 @@ fn main() -> Result<(), Failure> {
     let mut all: Vec<Response> = std::iter::from_fn(|| replay.take_until(end_ms)).collect();
     let mut last_ms = BTreeMap::new();
     let mut has_stored = BTreeSet::new();
-    // From the end, as the last word on anything is the one that counts.
+    // Iterate in reverse, so that the latest value of each kind is kept.
     for response in all.iter_mut().rev() {
         match &mut response.answer {
             Some(Ok(Seen::Telemetry(page))) => trim(page, &mut has_stored)?,
-            // Older rings are for other tools.
+            // The dashboard does not use ring history.
             Some(Ok(Seen::Cluster(view))) => view.history.clear(),
             _ => {}
         }
@@ -55,7 +55,7 @@ fn main() -> Result<(), Failure> {
     Ok(recorder.flush()?)
 }
 
-/// What stays only every so many milliseconds, whoever said it.
+/// The kind and minimum interval of a response that is thinned out across all nodes.
 fn rest_ms(answer: &Result<Seen, String>) -> Option<(&'static str, u64)> {
     Some(match answer.as_ref().ok()? {
         Seen::Ring(_) => ("ring", 6_000),
@@ -87,7 +87,7 @@ fn trim(page: &mut Page, has_stored: &mut BTreeSet<NodeId>) -> Result<(), Failur
     Ok(())
 }
 
-/// Going back in time.
+/// Whether the interval has elapsed. Callers iterate from newest to oldest.
 fn is_due(last_ms: &mut u64, at_ms: u64, rest_ms: u64) -> bool {
     let is_due = at_ms.saturating_add(rest_ms) <= *last_ms;
     if is_due {

@@ -22,71 +22,68 @@ use crate::stats::usage::ResourceUsage;
 use crate::tui::pane::Pane;
 use crate::tui::widget::Skin;
 
-/// What does not change while the program runs.
+/// Settings that are fixed at startup.
 #[derive(Debug, Clone)]
 pub struct Settings {
-    /// The profile, or the file that is played.
+    /// The name of the profile, live or recorded.
     pub profile: String,
-    /// How a `dynamo-ctl` command for this cluster begins.
+    /// The prefix of `dynamo-ctl` commands for this cluster.
     pub ctl: String,
     /// The time between polls.
     pub delay: Duration,
-    /// What no operation should take longer than, microseconds.
+    /// The latency objective.
     pub objective_us: u64,
-    /// From where on something is worth saying, as for `dynamo-ctl doctor`.
+    /// Thresholds for findings, shared with `dynamo-ctl doctor`.
     pub thresholds: Criteria,
-    /// What this machine knows, for findings.
+    /// Facts about this machine that findings depend on.
     pub viewpoint: Viewpoint,
-    /// Where times are told.
+    /// The time zone for display.
     pub zone: TimeZone,
-    /// Whether a recording is played.
     pub is_replay: bool,
-    /// Which, if it is one that is built in.
+    /// The built-in recording being replayed, if any.
     pub demo: Option<Demo>,
 }
 
-/// Something that happened.
+/// An input to [`App::update`].
 #[expect(clippy::large_enum_variant, reason = "each is handled at once, and nearly all of them are answers")]
 #[derive(Debug, Clone, PartialEq)]
 pub enum Event {
-    /// A node answered, or did not.
+    /// A request completed or failed.
     Response(Response),
-    /// Time passed: it is so late, Unix milliseconds.
+    /// The clock advanced.
     Ticked {
-        /// When it is.
+        /// Unix time.
         now_ms: u64,
     },
     /// This process's resource usage.
     Usage(ResourceUsage),
-    /// Something that whoever looks should know of this program itself.
+    /// An error in dynamo-top itself, to show to the user.
     Noticed(String),
 }
 
 /// The whole application state.
 #[derive(Debug, Clone)]
 pub struct App {
-    /// What does not change.
     pub settings: Settings,
     /// The observed cluster state.
     pub state: ClusterState,
     /// Current and past findings.
     pub diagnostics: Diagnostics,
-    /// Which moment is shown.
+    /// The displayed time.
     pub clock: Clock,
-    /// What it is compared with.
+    /// Saved measurements to compare against.
     pub baseline: Option<Baseline>,
-    /// Which durations were shown last, of reads and of writes.
+    /// The latency scales of the last frame, for reads and writes.
     pub scales: [Option<Scale>; 2],
-    /// This process's resource usage; `None`: nobody wants to know.
+    /// This process's resource usage, if measured.
     pub cost: Option<ResourceUsage>,
-    /// What whoever looks should know of this program itself.
+    /// Errors in dynamo-top itself, shown as findings.
     pub notices: Vec<String>,
-    /// What has been chosen.
     pub ui: Ui,
 }
 
 impl App {
-    /// Nothing is known but whom to ask.
+    /// Creates an empty state with the seed addresses to poll.
     pub fn new(settings: Settings, addresses: &[SocketAddr], skin: Skin) -> Self {
         Self {
             diagnostics: Diagnostics::new(settings.thresholds.clone(), settings.viewpoint.clone()),
@@ -101,7 +98,7 @@ impl App {
         }
     }
 
-    /// Ingests what happened.
+    /// Applies an event.
     pub fn update(&mut self, event: Event) {
         match event {
             Event::Response(response) => {
@@ -115,7 +112,7 @@ impl App {
                 if let Some(scan) = scan {
                     self.state.reports.scans.record(at_ms, &(at_ms, scan));
                 }
-                // What is declared is often told before the first samples are.
+                // Cluster metadata often arrives before the first samples.
                 if self.state.newest_ms > 0 {
                     self.clock.note(self.state.newest_ms);
                 }
@@ -129,7 +126,7 @@ impl App {
         }
     }
 
-    /// Forgets everything that was heard, as a recording begins again; what was chosen stays.
+    /// Clears the observed state when a recording restarts. Keeps the UI state.
     pub fn reset(&mut self, addresses: &[SocketAddr]) {
         self.state = ClusterState::new(addresses);
         self.diagnostics =
@@ -138,7 +135,7 @@ impl App {
         self.baseline = None;
     }
 
-    /// What is to be asked.
+    /// The nodes and data to poll next.
     pub fn wanted(&self) -> PollTargets {
         let state = &self.state;
         let known = state.map.as_ref().map(|map| map.version);
@@ -165,7 +162,7 @@ impl App {
         }
     }
 
-    /// Who answers, the one with the newest state first.
+    /// The responsive nodes, newest metadata version first.
     fn up(&self) -> Vec<SocketAddr> {
         let state = &self.state;
         let mut up: Vec<(u64, SocketAddr)> = state

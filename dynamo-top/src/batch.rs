@@ -22,32 +22,29 @@ use crate::tui::pane::Pane;
 use crate::view::listing::Listing;
 use crate::view::{conditional, zones};
 
-/// The version of the JSON objects; it grows when a field changes its meaning, not when one is added.
+/// The JSON schema version. Incremented when a field changes meaning, not when one is added.
 const SCHEMA: u32 = 1;
 
-/// How often nodes are looked at again before the first poll is written, while one has measured nothing, and
-/// after which rest.
+/// The number and interval of extra polls before the first update, while a node has no samples yet.
 const WARM_UP_POLLS: usize = 3;
 const WARM_UP_DELAY: Duration = Duration::from_millis(600);
 
-/// How long a poll waits for nodes that do not answer.
+/// How long a poll waits for unresponsive nodes.
 const POLL_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The same for the first poll, in which links are made: where a packet of that is lost, another follows only
-/// after a second.
+/// The first poll also connects, and a lost handshake packet is retransmitted only after a second.
 const FIRST_POLL_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// How long the first poll waits for what happened before, where that is what is written.
+/// How long the first update of the events pane waits for history.
 const BACKFILL_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What is answered to the same questions comes within this time, milliseconds.
+/// Responses within this window belong to the same poll.
 const TOGETHER_MS: u64 = 250;
 
-/// How often is asked in a poll, at most: whom the profile names, whom these name, and all of them about the
-/// cluster.
+/// Request rounds per poll: the seed nodes, the nodes discovered through them, then the cluster view.
 const ROUNDS: usize = 3;
 
-/// Columns of time that percentiles are taken over.
+/// The number of time columns that percentiles cover.
 const COLUMNS: usize = 60;
 
 /// The most links between zones that the overview prints.
@@ -56,39 +53,32 @@ const OVERVIEW_LINKS: usize = 6;
 /// What batch mode prints.
 #[derive(Debug, Clone, Copy)]
 pub struct Options {
-    /// Which pane.
     pub pane: Pane,
-    /// In which form.
     pub output: Output,
-    /// How many updates; `None`: without end.
+    /// The number of updates to print; `None` for no limit.
     pub iterations: Option<u64>,
-    /// How many times as fast as it was recorded a recording is played; `None`: as fast as it can be read.
+    /// The playback speed multiplier; `None` replays as fast as possible.
     pub speed: Option<f64>,
 }
 
 /// A batch-mode session.
 #[derive(Debug)]
 pub struct Batch {
-    /// Where answers come from.
     pub input: Input,
-    /// The application state.
     pub app: App,
-    /// What is written.
     pub options: Options,
-    /// Where answers are written to.
     pub recorder: Option<Recorder>,
     written: u64,
 }
 
 impl Batch {
-    /// Nothing is written yet.
     pub fn new(input: Input, mut app: App, options: Options, recorder: Option<Recorder>) -> Self {
         app.ui.pane = options.pane;
         Self { input, app, options, recorder, written: 0 }
     }
 
-    /// Writes updates; `true`: at least one node answered at some time. What does not work about a recording
-    /// is in [`App::notices`] afterwards.
+    /// Prints updates, and returns whether any node ever responded. Recording and replay errors are left in
+    /// [`App::notices`].
     pub async fn run(&mut self, to: &mut impl Write) -> io::Result<bool> {
         let written = match &self.input {
             Input::Live(_) => self.follow(to).await,
@@ -109,8 +99,8 @@ impl Batch {
         self.app.state.sources.values().any(|source| source.heard_ms.is_some())
     }
 
-    /// Whether a member answers and has measured nothing yet, which is so where it has only just started.
-    /// Where nobody answers there is nothing to wait for.
+    /// Whether a responsive member has no samples yet because it has just started. False if no node responds,
+    /// since waiting would not help.
     fn is_warming_up(&self) -> bool {
         let Some(map) = self.app.state.map.as_ref().filter(|_| self.written == 0) else { return false };
         let mut answering = self.app.state.sources.values().filter(|source| source.trouble.is_none());
@@ -141,7 +131,7 @@ impl Batch {
                 self.backfill().await;
             }
             self.write(to)?;
-            // History comes meanwhile, and what is late.
+            // Ingest history and late responses until the next tick.
             while let Ok(Some(response)) = timeout_at(next, self.input.next()).await {
                 if self.is_over() {
                     break;
@@ -152,12 +142,12 @@ impl Batch {
         Ok(())
     }
 
-    /// Asks, and takes in what comes until everybody has said what is newest, or has had the time for it.
+    /// Sends requests and ingests responses until every node has sent its latest data or timed out.
     async fn poll(&mut self) {
         let limit = if self.written == 0 { FIRST_POLL_TIMEOUT } else { POLL_TIMEOUT };
         let mut until = Instant::now() + limit;
         self.app.update(Event::Ticked { now_ms: self.input.now_ms() });
-        // The first answers tell of other nodes, and who can be asked about the cluster.
+        // The first responses reveal more nodes, and which of them can serve the cluster view.
         for round in 0..ROUNDS {
             let known = self.app.state.sources.len();
             self.input.ask(&self.app.wanted());
@@ -173,7 +163,7 @@ impl Batch {
             if is_same && (self.app.state.cluster.is_some() || self.app.wanted().up.is_empty()) {
                 break;
             }
-            // Who was only just heard of has as long as the others.
+            // Newly discovered nodes get the full timeout.
             if !is_same {
                 until = Instant::now() + limit;
             }
@@ -213,8 +203,7 @@ impl Batch {
         }
     }
 
-    /// Ingests what nodes remember of the time before, as far as there is time for it: most of what happened
-    /// is told by that.
+    /// Fetches the nodes' history, up to a timeout. Most events are derived from it.
     async fn backfill(&mut self) {
         let until = Instant::now() + BACKFILL_TIMEOUT;
         loop {
@@ -222,7 +211,7 @@ impl Batch {
             if !self.input.is_backfilling() {
                 return;
             }
-            // They come page by page.
+            // History arrives in pages.
             while self.input.is_backfilling() {
                 let Ok(Some(response)) = timeout_at(until, self.input.next()).await else { return };
                 self.ingest(response);
@@ -230,8 +219,7 @@ impl Batch {
         }
     }
 
-    /// A poll for each delay of a recording's own time in which anything was heard: while nobody was asked
-    /// there is nothing to write.
+    /// Prints one update per `delay` of recorded time, skipping intervals without responses.
     async fn play(&mut self, to: &mut impl Write) -> io::Result<()> {
         let pace = self.options.speed.map(|speed| self.app.settings.delay.div_f64(speed));
         let mut due = Instant::now();
@@ -252,7 +240,7 @@ impl Batch {
         Ok(())
     }
 
-    /// When the next answer of a recording was heard, Unix milliseconds; `None`: there is none.
+    /// The Unix time of the next recorded response, if any.
     fn next_ms(&self) -> Option<u64> {
         match &self.input {
             Input::Live(_) => None,
@@ -274,7 +262,7 @@ impl Batch {
 
     fn write(&mut self, to: &mut impl Write) -> io::Result<()> {
         let mut model = Model::of(&self.app, COLUMNS);
-        // While nobody answers the newest samples stay the same, and time goes on.
+        // Use the current time, because the newest sample stops advancing while no node responds.
         model.head.at_ms = self.app.state.now_ms;
         let text = match self.options.output {
             Output::Table => self.table(&model),
@@ -321,7 +309,7 @@ impl Batch {
     }
 }
 
-/// The whole model, or a pane of it.
+/// Serializes one pane, or the whole model for the overview.
 fn json(model: &Model, pane: Pane) -> io::Result<String> {
     #[derive(Serialize)]
     struct Update<'a> {

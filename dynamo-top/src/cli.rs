@@ -122,7 +122,7 @@ fn milliseconds(text: &str) -> Result<Duration, String> {
     Ok(objective)
 }
 
-/// A length of time, or a number without a unit, which counts so many seconds.
+/// Parses a duration. A bare number is multiplied by `seconds`.
 fn counted(text: &str, seconds: f64) -> Result<Duration, String> {
     match text.parse::<f64>() {
         Ok(number) => Duration::try_from_secs_f64(number * seconds).map_err(|error| error.to_string()),

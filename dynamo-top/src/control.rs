@@ -18,27 +18,26 @@ use crate::tui::theme::Scheme;
 use crate::tui::widget::table::Sort;
 use crate::{text, view};
 
-/// How many columns a jump in time is.
+/// Time columns per jump.
 const JUMP_COLUMNS: i64 = 10;
 
-/// How far a page is.
+/// Rows per page up or page down.
 const PAGE_ROWS: i64 = 10;
 
-/// The usual order of the nodes, as far as it is one of columns: by name.
+/// The default order expressed as a column sort: ascending by name.
 const USUAL: Sort = Sort { column: 0, descends: false };
 
-/// What a key asks of the terminal.
+/// Work for the main loop that results from user input.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
-    /// The end.
     Quit,
-    /// This is copied.
+    /// Copy the text to the clipboard.
     Copy(String),
-    /// The recording that is played goes on from this moment, Unix milliseconds.
+    /// Seek the replay to this time, in Unix milliseconds.
     Seek(u64),
-    /// Everything is drawn again.
+    /// Repaint the whole screen.
     Redraw,
-    /// The program stops until the shell continues it.
+    /// Suspend the process until the shell resumes it.
     Suspend,
 }
 
@@ -91,7 +90,7 @@ impl Ui {
         }
     }
 
-    /// Into the pane that has the keys, and out again.
+    /// Toggles between the overview and the focused pane.
     fn zoom(&mut self) {
         match self.pane {
             Pane::Overview => self.show(self.focus),
@@ -99,20 +98,20 @@ impl Ui {
         }
     }
 
-    /// By the next column that is shown; behind the last comes the usual order.
+    /// Sorts by the next visible column, or restores the default order after the last one.
     fn sort_on(&mut self) {
         let at = self.sort_mut().map_or(0, |sort| sort.column);
         let next = self.columns.iter().find(|column| **column > at);
         *self.sort_mut() = next.map(|column| Sort { column: *column, descends: true });
     }
 
-    /// Sorts by a column, or turns the order.
+    /// Sorts by a column, or reverses the order if already sorted by it.
     fn sort_by(&mut self, column: usize) {
         let sort = self.sort_mut();
         *sort = Some(sort.unwrap_or(USUAL).by(column));
     }
 
-    /// This lies on the screen now.
+    /// Records the layout of the frame just drawn.
     pub fn drew(&mut self, hits: &Hits<Target>) {
         let strip = hits.targets().find_map(|target| match target {
             Target::Strip(layout) => Some(layout.step()),
@@ -150,7 +149,7 @@ impl Ui {
         };
     }
 
-    /// Moves the cursor of the pane that has the keys, so many rows down and columns to the right.
+    /// Moves the focused pane's cursor by `down` rows and `right` columns.
     fn go(&mut self, model: &Model, down: i64, right: i64) {
         match self.focused() {
             Pane::Ring => {
@@ -165,7 +164,7 @@ impl Ui {
                 self.node = rows.get(next).map(|row| row.address.clone());
             }
             Pane::Latency => {
-                // There are at most as many rows as a screen has; the heat map stops at its own last.
+                // Bound by a typical screen height. The heat map clamps to its actual height.
                 let up = -down;
                 self.row = match self.row {
                     None => Some(0),
@@ -180,7 +179,7 @@ impl Ui {
         }
     }
 
-    /// Back one step: out of help, a filter, a pane.
+    /// Dismisses the help, cursor, filter or pane, whichever applies first. Returns false if none does.
     fn step_out(&mut self) -> bool {
         if self.shows_help {
             self.shows_help = false;
@@ -238,7 +237,7 @@ impl Ui {
 }
 
 impl App {
-    /// Takes what is shown for what it is compared with from now on; or compares with nothing again.
+    /// Saves the displayed values as the baseline, or clears an existing baseline.
     pub fn toggle_baseline(&mut self, model: &Model) {
         if self.clock.newest_ms() == 0 {
             self.ui.message = Some("cannot set a baseline: no data yet".to_owned());
@@ -250,13 +249,12 @@ impl App {
         };
     }
 
-    /// This was drawn: what is drawn next keeps to its scales where it can.
+    /// Records the scales of the frame just drawn, so that the next frame can reuse them.
     pub fn drew(&mut self, model: &Model) {
         self.scales = [model.reads.scale, model.writes.scale];
     }
 
-    /// Does what a key, a click or a command means; what it asks of the terminal is handed back. `model` is
-    /// what is shown.
+    /// Applies an action from a key, click or command. `model` is the one on screen.
     pub fn act(&mut self, action: Action, model: &Model) -> Option<Effect> {
         self.ui.message = None;
         match action {
@@ -281,7 +279,7 @@ impl App {
         None
     }
 
-    /// A key was pressed: it goes to the line that is being typed, or does what it is bound to.
+    /// Sends a key to the open prompt, or else runs its binding.
     pub fn press(&mut self, key: KeyEvent, keymap: &Keymap, model: &Model) -> Option<Effect> {
         if let Some((ask, outcome)) = self.ui.prompt.as_mut().map(|prompt| (prompt.ask, prompt.press(key))) {
             return self.typed(ask, outcome, model);
@@ -290,14 +288,13 @@ impl App {
         self.act(action, model)
     }
 
-    /// Text was pasted; it is nothing but what is typed into a line.
+    /// Inserts pasted text into the open prompt. It never triggers key bindings.
     pub fn paste(&mut self, text: &str, model: &Model) -> Option<Effect> {
         let (ask, outcome) = self.ui.prompt.as_mut().map(|prompt| (prompt.ask, prompt.paste(text)))?;
         self.typed(ask, outcome, model)
     }
 
-    /// Something on the screen was clicked, so many columns and rows from its corner; what that asks of the
-    /// terminal is handed back.
+    /// Handles a click. `at` is the column and row within the target, and `screen` the absolute position.
     pub fn click(
         &mut self,
         target: &Target,
@@ -372,7 +369,7 @@ impl App {
         None
     }
 
-    /// Goes to a moment that was typed.
+    /// Jumps to a time entered by the user.
     fn go_to(&mut self, text: &str) -> Option<Effect> {
         let newest_ms = self.clock.newest_ms();
         if text.is_empty() || newest_ms == 0 {
@@ -401,7 +398,7 @@ impl App {
         None
     }
 
-    /// Whether there is something ahead of the newest that was heard.
+    /// Whether stepping forward should fast-forward the replay.
     fn can_seek(&self) -> bool {
         self.settings.is_replay && self.clock.mode() == Mode::Live && self.clock.newest_ms() > 0
     }
@@ -417,7 +414,7 @@ impl App {
         }
     }
 
-    /// Whether it was about time.
+    /// Applies a time navigation action. Returns false for other actions.
     fn act_on_time(&mut self, action: Action, model: &Model) -> bool {
         match action {
             Action::Freeze => self.clock.toggle(),
@@ -436,13 +433,13 @@ impl App {
         true
     }
 
-    /// To what happened next before or behind the moment shown, so that the moment is just behind it.
+    /// Jumps to just after the next or previous event marker.
     fn jump_to_mark(&mut self, model: &Model, forward: bool) {
         let at_ms = model.head.at_ms;
         let marked = |from_ms, to_ms| {
             self.state.event_log.between(from_ms, to_ms).filter(|entry| entry.kind.marker().is_some())
         };
-        // The moment that a mark was jumped to lies a column behind the mark.
+        // A jump lands one column after its marker, so skip that column when searching backwards.
         let found = if forward {
             marked(at_ms, u64::MAX).next()
         } else {
@@ -458,7 +455,7 @@ impl App {
     }
 }
 
-/// Everything that can be typed as a command.
+/// The entries of the command palette.
 fn commands() -> Vec<Candidate> {
     let candidate = |action: Action| Candidate {
         text: action.name().to_owned(),
@@ -467,7 +464,7 @@ fn commands() -> Vec<Candidate> {
     Action::all().map(candidate).collect()
 }
 
-/// A place among so many, moved and kept among them.
+/// Offsets an index, clamping it to `0..count`.
 fn moved(at: usize, by: i64, count: usize) -> usize {
     let steps = usize::try_from(by.unsigned_abs()).unwrap_or(usize::MAX);
     let to = if by < 0 { at.saturating_sub(steps) } else { at.saturating_add(steps) };

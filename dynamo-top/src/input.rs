@@ -14,25 +14,23 @@ use tokio::time::{Instant, sleep_until};
 use crate::input::poller::{PollTargets, Poller, Response};
 use crate::input::replay::{Replay, ReplayError};
 
-/// Where answers come from.
+/// The source of responses.
 #[derive(Debug)]
 pub enum Input {
-    /// The nodes.
     Live(Box<Poller>),
-    /// A recording.
     Replay(Box<Player>),
 }
 
-/// How much of a recording is handed over at once in the beginning, and behind a gap: by then every node has
-/// been asked, and the picture shows all that answered.
+/// Recorded time that is delivered immediately at the start and after a gap. It covers one poll of every
+/// node, so the first frame is complete.
 const FIRST_MS: u64 = 1_000;
 
-/// So long after an answer time goes on without another: whoever asks every second hears of each node within
-/// that, if only that it is silent. Where there is more between two answers nobody was asked.
+/// How far replay time may advance past the last response. Polling yields a response or error for each node
+/// within this time, so a longer gap means that polling had stopped.
 const QUIET_MAX_MS: u64 = 2_500;
 
-/// A recording that is played at its own pace, or faster. Its time never passes an answer that was not handed
-/// over yet, and stands while nobody was asked: it would look as if nobody had answered since.
+/// Paces a replay. Its clock never passes an undelivered response and pauses during gaps in polling, because
+/// nodes would otherwise appear unresponsive.
 #[derive(Debug)]
 pub struct Player {
     replay: Replay,
@@ -44,15 +42,15 @@ pub struct Player {
 }
 
 impl Player {
-    /// Plays from now on, so many times as fast as it was recorded.
+    /// Starts playback with the given speed multiplier.
     pub fn new(replay: Replay, speed: f64) -> Self {
         let first_ms = replay.next_ms().unwrap_or(replay.header().began_ms);
         let began_ms = first_ms.saturating_add(FIRST_MS);
         Self { replay, began: Instant::now(), began_ms, speed, last_ms: first_ms, over: None }
     }
 
-    /// Goes on from that moment, Unix milliseconds, if it is still to come; what lies before it is handed
-    /// over at once. Where nobody was asked by then it goes on from the next answers.
+    /// Seeks forward to a Unix time, making all earlier responses due. A target within a gap moves to the
+    /// next poll. A target in the past is ignored.
     pub fn seek(&mut self, to_ms: u64) {
         if let Some(next_ms) = self.replay.next_ms().filter(|_| to_ms > self.now_ms()) {
             let to_ms = if next_ms > to_ms { next_ms.saturating_add(FIRST_MS) } else { to_ms };
@@ -60,7 +58,7 @@ impl Player {
         }
     }
 
-    /// For how long it has been over; `None`: it is not.
+    /// The time since playback ended, or `None` while it runs.
     pub fn over_for(&mut self) -> Option<Duration> {
         if self.replay.next_ms().is_some() {
             return None;
@@ -68,17 +66,16 @@ impl Player {
         Some(self.over.get_or_insert_with(Instant::now).elapsed())
     }
 
-    /// Plays another recording, or the same again.
+    /// Restarts playback with `replay`, at the same speed.
     pub fn play(&mut self, replay: Replay) {
         *self = Self::new(replay, self.speed);
     }
 
-    /// The recording.
     pub fn replay(&self) -> &Replay {
         &self.replay
     }
 
-    /// Everything up to that moment, Unix milliseconds, without waiting for it.
+    /// Delivers all responses up to a Unix time without waiting.
     pub fn skip(&mut self, until_ms: u64, mut take: impl FnMut(Response)) {
         while let Some(response) = self.replay.take_until(until_ms) {
             self.last_ms = self.last_ms.max(response.at_ms);
@@ -86,19 +83,19 @@ impl Player {
         }
     }
 
-    /// What time it is there, Unix milliseconds. When it is over, its time stands.
+    /// The playback position as Unix time. It stops at the end of the recording.
     pub fn now_ms(&self) -> u64 {
         let Some(next_ms) = self.replay.next_ms() else { return self.last_ms };
         let end_ms = next_ms.min(self.last_ms.saturating_add(QUIET_MAX_MS));
         self.due_ms().min(end_ms).max(self.last_ms)
     }
 
-    /// Whether there is something to hand over at once.
+    /// Whether a response is already due.
     fn is_behind(&self) -> bool {
         self.replay.next_ms().is_some_and(|next_ms| next_ms <= self.due_ms())
     }
 
-    /// Up to when everything is to be handed over by now.
+    /// The recorded time up to which responses are due.
     fn due_ms(&self) -> u64 {
         let ran = self.began.elapsed().mul_f64(self.speed);
         self.began_ms.saturating_add(u64::try_from(ran.as_millis()).unwrap_or(u64::MAX))
@@ -115,7 +112,7 @@ impl Player {
 }
 
 impl Input {
-    /// Whom to begin with.
+    /// The seed addresses.
     pub fn addresses(&self) -> Vec<SocketAddr> {
         match self {
             Self::Live(poller) => poller.addresses().to_vec(),
@@ -123,7 +120,7 @@ impl Input {
         }
     }
 
-    /// What time it is, Unix milliseconds.
+    /// The current Unix time, real or replayed.
     pub fn now_ms(&self) -> u64 {
         match self {
             Self::Live(poller) => poller.now_ms(),
@@ -131,7 +128,7 @@ impl Input {
         }
     }
 
-    /// Asks everything that is due.
+    /// Sends the requests that are due.
     pub fn ask(&mut self, wanted: &PollTargets) {
         if let Self::Live(poller) = self {
             poller.ask(wanted);
@@ -151,7 +148,7 @@ impl Input {
         matches!(self, Self::Live(poller) if poller.is_backfilling())
     }
 
-    /// Whether everybody has said what is newest.
+    /// Whether the latest data of every node has been delivered.
     pub fn is_settled(&self) -> bool {
         match self {
             Self::Live(_) => self.pending().is_empty(),
@@ -159,12 +156,12 @@ impl Input {
         }
     }
 
-    /// Whether it is a recording of which more is to be shown already than was handed over.
+    /// Whether a replay has overdue responses.
     pub fn is_behind(&self) -> bool {
         matches!(self, Self::Replay(player) if player.is_behind())
     }
 
-    /// The next answer; `None`: there is none at this time. Cancel safe.
+    /// The next response, or `None` if none is pending. Cancel safe.
     pub async fn next(&mut self) -> Option<Response> {
         match self {
             Self::Live(poller) => poller.next().await,
@@ -172,7 +169,7 @@ impl Input {
         }
     }
 
-    /// What ended it before its time; `None`: nothing.
+    /// The error that ended a replay early, if any.
     pub fn broken(&self) -> Option<&ReplayError> {
         match self {
             Self::Live(_) => None,
@@ -196,7 +193,7 @@ mod tests {
     use super::*;
     use crate::input::recording::{self, Header};
 
-    /// One node that is asked in these seconds; played so slowly that its time stands.
+    /// Replays one node polled at the given seconds, so slowly that the clock is effectively paused.
     fn player(seconds: impl Iterator<Item = u64>) -> Player {
         let from = "127.0.0.1:1".parse().unwrap();
         let mut text = Header::new("prod".into(), 10_000, vec![from]).write() + "\n";
@@ -207,7 +204,7 @@ mod tests {
         Player::new(Replay::read(Path::new("some.jsonl"), Cursor::new(text.into_bytes())).unwrap(), 1e-9)
     }
 
-    /// Takes whatever is due.
+    /// Consumes all due responses.
     async fn catch_up(player: &mut Player) {
         while player.is_behind() {
             player.next().await;

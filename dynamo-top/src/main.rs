@@ -109,13 +109,13 @@ fn main() -> ExitCode {
         Ok(cli) => cli,
         Err(error) => error.exit(),
     };
-    // One thread is enough for a poll a second, and for keys another one.
+    // One thread is enough to poll once a second. Terminal input has its own thread.
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => return report(&Fatal::from(error)),
     };
     let ran = runtime.block_on(run(&cli));
-    // A thread that waits for a key would never come back.
+    // Do not wait for a thread that is blocked on terminal input.
     runtime.shutdown_background();
     match ran {
         Ok(()) => ExitCode::SUCCESS,
@@ -181,7 +181,7 @@ async fn origin(cli: &Cli) -> Result<Origin, Fatal> {
     let last_seen =
         Acquaintances::of(profile.credentials(Plane::Look).map_err(ClientError::from)?.identity().cluster)
             .last_seen();
-    // What is copied is to work as it stands, in any directory.
+    // Use an absolute path, so that copied commands work in any directory.
     let file = cli.config.as_deref().map(|path| std::path::absolute(path).unwrap_or(path.to_owned()));
     let file = file.map(|path| format!(" --config {}", quoted(&path.to_string_lossy()))).unwrap_or_default();
     let chosen = cli.profile.as_ref().map(|name| format!(" --profile {name}")).unwrap_or_default();
@@ -233,7 +233,7 @@ fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok()
 }
 
-/// What did not work although everything else did.
+/// Turns non-fatal errors from the run into a failing exit status.
 fn check_notices(notices: &[String]) -> Result<(), Fatal> {
     match notices {
         [] => Ok(()),
@@ -241,7 +241,7 @@ fn check_notices(notices: &[String]) -> Result<(), Fatal> {
     }
 }
 
-/// What a shell completes --profile with.
+/// Shell completions for `--profile`.
 fn profiles(wanted: &Wanted<'_>) -> Option<Vec<Candidate>> {
     let file = wanted.given("config").map(std::path::PathBuf::from);
     let profiles = Profiles::load(file.as_deref()).ok().filter(|_| wanted.argument == "profile")?;
@@ -260,7 +260,7 @@ fn report(fatal: &Fatal) -> ExitCode {
             text.extend([label, ": ", words, "\n"]);
         }
     }
-    // Standard error is gone: there is nobody to tell.
+    // A failure to write to stderr cannot be reported.
     let _ = io::stderr().write_all(text.as_bytes());
     fatal.code.into()
 }

@@ -41,20 +41,18 @@ pub use nodes::Nodes;
 pub use ring::Ring;
 pub use scene::Scene;
 
-/// Everything that is shown at one moment.
+/// The data for one frame or batch update.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Model {
-    /// What the whole is.
+    /// The cluster summary.
     pub head: Headline,
-    /// The range of time.
+    /// The displayed time range.
     pub axis: Axis,
-    /// What somebody should know, the worst first.
+    /// Most severe first.
     pub findings: Vec<Finding>,
-    /// Whether all members were looked at for them. If not, an empty list says nothing.
+    /// Whether the checks covered all members. If not, empty `findings` do not imply a healthy cluster.
     pub is_judged: bool,
-    /// The ring.
     pub ring: Ring,
-    /// The nodes.
     pub nodes: Nodes,
     /// The zones and the links between them.
     pub topology: Topology,
@@ -62,14 +60,14 @@ pub struct Model {
     pub reads: Latency,
     /// Puts and deletes.
     pub writes: Latency,
-    /// Coordinators by replicas.
+    /// Latency for each pair of coordinator and replica.
     pub matrix: Matrix,
-    /// Changes of the ring.
+    /// Ring changes.
     pub moves: Moves,
     /// Hinted handoff, repair and tombstone collection.
     #[serde(rename = "upkeep")]
     pub maintenance: Maintenance,
-    /// What happened, the newest first.
+    /// Newest first.
     pub events: Vec<EventRow>,
     /// Conditional writes, while there are any.
     pub conditional: Option<conditional::Conditional>,
@@ -81,18 +79,16 @@ pub struct Model {
     pub slowlog: Option<slow_log::SlowRequests>,
     /// Resources and links of nodes.
     pub node_detail: Option<Vec<node_detail::NodeDetail>>,
-    /// The largest keys.
     pub largest_keys: Option<buckets::LargestKeys>,
 }
 
 impl Model {
-    /// The moment that the clock shows, with so many columns of time before it.
+    /// Builds the model for the displayed time, with `columns` columns of history.
     pub fn of(app: &App, columns: usize) -> Self {
         Self::made(&Scene::of(app, columns, None))
     }
 
-    /// The same for the screen: what takes long to work out, and only panes show that are not drawn, is left
-    /// out.
+    /// Like [`Self::of`], but skips expensive data that only hidden panes need.
     pub fn drawn(app: &App, columns: usize) -> Self {
         Self::made(&Scene::of(app, columns, Some(app.ui.pane)))
     }
@@ -125,7 +121,7 @@ impl Model {
         }
     }
 
-    /// This moment, as a baseline to compare later ones with.
+    /// Captures the displayed values as a baseline.
     pub fn baseline(&self) -> Baseline {
         let percentiles = |latency: &Latency| (latency.p50_us, latency.p99_us);
         let nodes = self.nodes.rows.iter().map(|row| (row.name.clone(), (row.ops_per_s, row.write_p99_us)));
@@ -139,7 +135,6 @@ impl Model {
         }
     }
 
-    /// Gets or puts.
     pub fn latency(&self, kind: OpKind) -> &Latency {
         match kind {
             OpKind::Reads => &self.reads,

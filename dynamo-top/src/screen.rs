@@ -21,36 +21,31 @@ use crate::tui::mouse::{Hits, Target};
 use crate::tui::terminal::{Interruption, Screen, Signals};
 use crate::view;
 
-/// How long is waited for answers after they were asked for, before what there is is drawn.
+/// How long a frame waits for pending responses before it is drawn anyway.
 const ANSWERS: Duration = Duration::from_millis(250);
 
-/// Samples are asked for at least so often, however seldom they are drawn: a node is stale after three
-/// seconds.
+/// Polling is at least this frequent regardless of the refresh rate, because a node is stale after 3 s.
 const ASK_MAX: Duration = Duration::from_secs(1);
 
 /// An interactive session.
 #[derive(Debug)]
 pub struct Dashboard {
-    /// Where answers come from.
     pub input: Input,
-    /// The application state.
     pub app: App,
-    /// What keys mean.
     pub keymap: Keymap,
-    /// Where answers are written to.
     pub recorder: Option<Recorder>,
-    /// Whether the mouse is wanted.
+    /// Whether to capture the mouse.
     pub has_mouse: bool,
 }
 
-/// What is on the screen.
+/// The model and click targets of the frame on screen.
 struct Drawn {
     model: Model,
     hits: Hits<Target>,
 }
 
 impl Dashboard {
-    /// Shows what comes until the user or a signal ends it.
+    /// Runs until the user quits or a signal arrives.
     pub async fn run(mut self) -> io::Result<Self> {
         let mut screen = Screen::take(self.has_mouse)?;
         let ended = self.draw_until_the_end(&mut screen).await;
@@ -66,7 +61,7 @@ impl Dashboard {
         let mut draws = ticks(self.app.settings.delay);
         let mut meter = Meter::default();
         let mut drawn = self.draw(screen)?;
-        // When at the latest what was answered to the last questions is drawn; `None`: it was.
+        // The deadline for the next frame; `None` if no frame is pending.
         let mut due: Option<Instant> = None;
         loop {
             tokio::select! {
@@ -77,12 +72,12 @@ impl Dashboard {
                     }
                 }
                 input = pressed.recv() => {
-                    // The terminal is gone, and with it whoever was looking.
+                    // The terminal has closed.
                     let Some(input) = input else { return Ok(()) };
                     if self.press(input, &drawn, screen)? {
                         return Ok(());
                     }
-                    // What else was pressed meanwhile is drawn together with it.
+                    // Draw once for all queued input.
                     if pressed.is_empty() {
                         drawn = self.draw(screen)?;
                         due = due.or(self.catches_up());
@@ -105,14 +100,12 @@ impl Dashboard {
         }
     }
 
-    /// When a recording that has leapt ahead is drawn next, at the latest; `None`: it has not, or everything
-    /// up to there was heard.
+    /// The deadline for the next frame while a replay catches up after a seek; otherwise `None`.
     fn catches_up(&self) -> Option<Instant> {
         self.input.is_behind().then(|| Instant::now() + ANSWERS)
     }
 
-    /// The demo begins again when its end was shown for a while, unless somebody is looking at a moment of
-    /// it.
+    /// Restarts a finished demo after a delay, unless the display is frozen.
     fn repeat(&mut self) {
         let Input::Replay(player) = &mut self.input else { return };
         if self.app.clock.mode() == Mode::Frozen {
@@ -131,7 +124,7 @@ impl Dashboard {
         let now_ms = self.input.now_ms();
         self.app.update(Event::Ticked { now_ms });
         self.input.ask(&self.app.wanted());
-        // Time of the machine, and not of a recording.
+        // The meter uses real time, even in a replay.
         if let Some(cost) = meter.read() {
             self.app.update(Event::Usage(cost));
         }
@@ -175,7 +168,7 @@ impl Dashboard {
         Ok(drawn)
     }
 
-    /// Whether it is over.
+    /// Handles terminal input. Returns true to quit.
     fn press(&mut self, input: TerminalEvent, drawn: &Drawn, screen: &mut Screen) -> io::Result<bool> {
         let model = &drawn.model;
         let effect = match input {
@@ -228,7 +221,7 @@ fn ticks(every: Duration) -> Interval {
     ticks
 }
 
-/// Ends at that time; never, where there is none.
+/// Sleeps until the deadline, or forever if there is none.
 async fn until(due: Option<Instant>) {
     match due {
         Some(due) => sleep_until(due).await,
@@ -236,7 +229,7 @@ async fn until(due: Option<Instant>) {
     }
 }
 
-/// What is pressed, clicked or pasted, read by a thread of its own, as a terminal can only be waited for.
+/// Reads terminal events on a dedicated thread, because the read blocks.
 fn pressed() -> UnboundedReceiver<TerminalEvent> {
     let (tell, pressed) = mpsc::unbounded_channel();
     std::thread::spawn(move || {

@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde::Serialize;
 
-/// What stands for something that is not known.
+/// The placeholder for an unknown value.
 pub const UNKNOWN: &str = "...";
 
 /// A rate or an amount in three or four characters: `0.4`, `7`, `1.2k`, `46M`.
@@ -23,13 +23,13 @@ pub fn amount(amount: Option<f64>) -> String {
     format!("{amount:.digits$}{unit}")
 }
 
-/// The same of a whole number.
+/// Like [`amount`], for an integer.
 #[expect(clippy::cast_precision_loss, reason = "three digits are shown")]
 pub fn count(number: Option<u64>) -> String {
     amount(number.map(|number| number as f64))
 }
 
-/// A share as a percentage without its sign: `11.2`.
+/// A fraction as a percentage, without the `%`: `11.2`.
 pub fn percent(share: Option<f64>) -> String {
     share.map_or_else(|| UNKNOWN.to_owned(), |share| format!("{:.1}", share * 100.0))
 }
@@ -40,17 +40,17 @@ pub fn millis(time_us: Option<u64>) -> String {
     time_us.map_or_else(|| UNKNOWN.to_owned(), |us| short_millis(us as f64))
 }
 
-/// The same with its unit: `0.25 ms`, `22 ms`, `1.5s`.
+/// Like [`millis`], with the unit: `0.25 ms`, `22 ms`, `1.5s`.
 pub fn latency(time_us: Option<u64>) -> String {
     with_unit(millis(time_us))
 }
 
-/// Milliseconds as [`millis`] writes them, with their unit; what is longer has one already.
+/// Appends ` ms` to the output of [`millis`], unless it already has a unit.
 pub fn with_unit(millis: String) -> String {
     if millis.ends_with(|last: char| last.is_ascii_digit()) { millis + " ms" } else { millis }
 }
 
-/// A duration of milliseconds: `12s`, `3m12s`, `2h05m`, `4d03h`.
+/// A duration with at most two units: `12s`, `3m12s`, `2h05m`, `4d03h`.
 pub fn duration(duration_ms: u64) -> String {
     let seconds = duration_ms / 1_000;
     let (minutes, hours, days) = (seconds / 60, seconds / 3_600, seconds / 86_400);
@@ -72,7 +72,7 @@ pub fn day_and_time(at_ms: u64, zone: &TimeZone) -> String {
     written(at_ms, zone, "%m-%d %H:%M:%S")
 }
 
-/// Date and time for programs: `2026-11-23T10:42:07.5Z`.
+/// An RFC 3339 timestamp: `2026-11-23T10:42:07.5Z`.
 pub fn stamp(at_ms: u64) -> String {
     timestamp(at_ms).to_string()
 }
@@ -104,7 +104,7 @@ pub fn short_millis(duration_us: f64) -> String {
     }
 }
 
-/// A key, with everything escaped that is not printable text.
+/// A key, with unprintable characters and invalid UTF-8 escaped.
 pub fn key(bytes: &[u8]) -> String {
     let escaped = |chunk: std::str::Utf8Chunk<'_>| {
         format!("{}{}", chunk.valid().escape_debug(), chunk.invalid().escape_ascii())
@@ -112,7 +112,7 @@ pub fn key(bytes: &[u8]) -> String {
     bytes.utf8_chunks().map(escaped).collect()
 }
 
-/// The name that machine output gives to a value of an enum without fields.
+/// The serialized name of a unit enum variant.
 pub fn variant_name(value: &impl Serialize) -> String {
     let value = serde_json::to_value(value).unwrap_or_default();
     value.as_str().unwrap_or_default().to_owned()

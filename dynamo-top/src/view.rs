@@ -40,21 +40,21 @@ use crate::tui::widget::footer::{Footer, Hint};
 use crate::tui::widget::paint::put;
 use crate::view::canvas::Canvas;
 
-/// Lower than this there is no footer.
+/// The minimum height for showing the footer.
 const HEIGHT_WITH_FOOTER: u16 = 6;
 
-/// Columns beside a heat map that are no time.
+/// The width of a heat map's latency labels.
 const BESIDE_TIME: u16 = 7;
 
-/// Fewest columns of time that are gathered, however narrow the screen.
+/// The minimum number of time columns to compute, even on a narrow screen.
 const COLUMNS_LEAST: usize = 20;
 
-/// How many columns of time a screen of this width shows at most.
+/// The most time columns that a screen of this width can show.
 pub fn columns(width: u16) -> usize {
     usize::from(width.saturating_sub(BESIDE_TIME)).max(COLUMNS_LEAST)
 }
 
-/// Draws everything, and says what lies where.
+/// Draws a frame and returns its click targets.
 pub fn draw(
     model: &Model,
     ui: &Ui,
@@ -78,7 +78,7 @@ pub fn draw(
         buf,
         hits: &mut hits,
     };
-    // What is typed or was just said is shown however low the screen.
+    // Show a prompt or message even if the screen is too short for the footer.
     let is_spoken = (ui.prompt.is_some() || ui.message.is_some()) && area.height > 1;
     let footer = u16::from(is_spoken || area.height >= HEIGHT_WITH_FOOTER);
     let body = head::draw(&mut canvas, Rect { height: area.height - footer, ..area });
@@ -94,7 +94,7 @@ pub fn draw(
     hits
 }
 
-/// How many lines there are to choose from in a pane.
+/// The number of selectable lines in a pane.
 pub fn lines(model: &Model, ui: &Ui, pane: Pane) -> usize {
     match pane {
         Pane::Moves => moves::shown(model, ui).count(),
@@ -105,7 +105,7 @@ pub fn lines(model: &Model, ui: &Ui, pane: Pane) -> usize {
     }
 }
 
-/// The command for what is on the screen.
+/// The `dynamo-ctl` command that corresponds to the focused pane and selection.
 pub fn command(model: &Model, ui: &Ui, ctl: &str) -> String {
     let command = match ui.focused() {
         Pane::Overview | Pane::Nodes | Pane::NodeDetail => {

@@ -1,4 +1,5 @@
-//! Recordings that are written as text: every row has its own time, and nobody is called silent who was not.
+//! Batch output from recordings: each row has its own timestamp, and gaps in polling are not reported as
+//! outages.
 
 #![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "what fails in a test is a finding")]
 
@@ -16,7 +17,7 @@ use dynamo_top::input::replay::Replay;
 use dynamo_top::input::{Input, Player};
 use dynamo_top::tui::pane::Pane;
 
-/// The time and the freshness of each row that is written of what was heard, looked at every so many seconds.
+/// Replays responses with an update every `delay_s`, and returns each row's second and freshness.
 async fn rows(response: impl Iterator<Item = Response>, delay_s: u64) -> Vec<(u64, String)> {
     let addresses = (1..=3).map(fixture::address).collect();
     let mut text = Header::new("prod".into(), fixture::BEGAN_MS, addresses).write() + "\n";

@@ -1,5 +1,5 @@
-//! The recording that is built in: it opens, tells what it is to tell, and looks the same in every run. `INSTA_UPDATE=always`
-//! rewrites the pictures, after another recording was made.
+//! The built-in recordings open, show their intended incidents and render deterministically. After
+//! re-recording, `INSTA_UPDATE=always` updates the snapshots.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "what fails in a test is a finding")]
 
@@ -17,7 +17,7 @@ use dynamo_top::stats::freshness::Freshness;
 use dynamo_top::tui::pane::Pane;
 use fixture::screen_of;
 
-/// The demo, second by second: what is shown at each of its seconds.
+/// Steps through a demo one second at a time.
 struct Play {
     replay: Replay,
     app: App,
@@ -39,7 +39,7 @@ impl Play {
         Self { replay, app, now_ms }
     }
 
-    /// Plays until a second shows this; whether one does.
+    /// Plays until the predicate holds. Returns false if the recording ends first.
     fn until(&mut self, mut is_there: impl FnMut(&App, &Model) -> bool) -> bool {
         while self.replay.next_ms().is_some() {
             self.now_ms += 1_000;
@@ -118,7 +118,7 @@ fn it_is_small_and_names_no_place_of_the_machine_that_recorded_it() {
     }
 }
 
-/// `UPDATE=1` draws the picture again.
+/// `UPDATE=1` regenerates the screenshot.
 #[test]
 fn the_readme_shows_a_screen_of_the_demo() {
     let mut play = Play::new();
@@ -138,7 +138,7 @@ fn the_readme_shows_a_screen_of_the_demo() {
     }
 }
 
-/// For each drill: what the first line says, one after the other, and the codes of all causes that are true at some moment.
+/// For each drill: the expected sequence of top findings, and the codes of all legitimate root causes.
 const DRILLS: [(Demo, &[&str], &str); 10] = [
     (
         Demo::Killed,

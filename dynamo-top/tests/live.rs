@@ -1,4 +1,4 @@
-//! The real program beside a real cluster: it starts while nobody is there, stays when a node dies, and says so.
+//! Runs the binary against a real cluster, including one that is down at startup or loses a node.
 
 #![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "what fails in a test is a finding")]
 
@@ -79,7 +79,7 @@ fn it_starts_while_nobody_is_there_and_says_so_in_the_end() {
     let lab = Lab::new();
     let cluster = lab.dev(&["--nodes", "1"]);
     cluster.stop().expect_code(0);
-    // Not a terminal, so that it writes as with --batch.
+    // Without a terminal, `--batch` is implied.
     let nobody = lab.run("dynamo-top", &["-n", "1"]).expect_code(12);
     assert!(nobody.text().contains("0 of 1 nodes up"), "{}", nobody.text());
     assert!(nobody.stderr.starts_with("error: no node is reachable\ncause: "), "{}", nobody.stderr);

@@ -1,5 +1,5 @@
-//! A robot presses whatever there is, clicks anywhere and turns the screen, while samples come. Nothing that it does may
-//! break anything, and time stands where it is told to.
+//! Sends random keys, clicks and resizes while samples arrive. Nothing may panic, and a frozen clock must not
+//! advance.
 
 #![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "what fails in a test is a finding")]
 
@@ -15,13 +15,13 @@ use dynamo_top::view;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-/// Sizes that it turns the screen to.
+/// Terminal sizes to switch between.
 const SIZES: [(u16, u16); 6] = [(80, 24), (20, 5), (150, 45), (33, 9), (3, 2), (60, 16)];
 
-/// Keys that mean something somewhere, and some that do not.
+/// A mix of bound and unbound keys.
 const LETTERS: &str = "123456789CBL?/:@yzkjgGsSo ,.<>[]+-btihlxq";
 
-/// A sequence that is the same in every run.
+/// A deterministic random number generator.
 struct Dice(u64);
 
 impl Dice {

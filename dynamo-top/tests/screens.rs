@@ -1,4 +1,5 @@
-//! Whole screens over sizes, panes, glyphs and colours. `INSTA_UPDATE=always` rewrites the pictures.
+//! Renders whole screens across sizes, panes, glyph sets and colour depths. `INSTA_UPDATE=always` updates the
+//! snapshots.
 
 #![expect(clippy::unwrap_used, reason = "what fails in a test is a finding")]
 
@@ -36,7 +37,7 @@ fn act(app: &mut App, actions: &[Action]) {
     }
 }
 
-/// Of the nodes, as they are ordered.
+/// The node names in display order.
 fn names(app: &App) -> Vec<String> {
     let model = model(app);
     view::nodes::ordered(&model, &app.ui).into_iter().map(|row| row.name.clone()).collect()
@@ -70,7 +71,7 @@ fn plain_ascii_is_enough() {
     insta::assert_snapshot!("overview_ascii", screen);
 }
 
-/// What the font of a console without graphics has beside ASCII: of code page 437 what is drawn here.
+/// The non-ASCII characters of code page 437 that the dashboard uses.
 const CONSOLE: &str = "░▒▓█▄▌│─├┤·○♦▲▼►←→↑↓¼½";
 
 #[test]
@@ -208,7 +209,7 @@ fn nothing_is_said_before_something_is_known() {
     assert_eq!((row.ops_per_s, row.owned_share, row.freshness), (None, None, None));
     assert_eq!(row.state, "??");
     assert!(screen_of(&app, 80, 24).contains("..."));
-    // The declared state comes before the first samples, and is of no moment.
+    // Cluster metadata arrives before the first samples and must not start the clock.
     let answer = Ok(Seen::Map(Box::new(fixture::map())));
     app.update(Event::Response(Response::new(BEGAN_MS, address(1), answer)));
     act(&mut app, &[Action::Baseline]);
@@ -244,7 +245,7 @@ fn acknowledgements_are_of_all_the_time_that_is_shown() {
     let writes = model(&app).writes;
     assert!(writes.ranks[0].p50_us < writes.ranks[2].p50_us);
     assert_eq!([writes.ranks[0].count, writes.ranks[2].count], [3 * 30 * 50; 2]);
-    // Nobody has been heard for a while, and yet it is told who decided.
+    // Quorum shares remain available after samples stop arriving.
     app.update(Event::Ticked { now_ms: BEGAN_MS + 45_000 });
     let idle = model(&app).writes;
     assert_eq!((idle.done_per_s, &idle.ranks), (None, &writes.ranks));
@@ -281,7 +282,7 @@ fn the_command_is_that_of_what_is_chosen() {
     assert_eq!(command(&[Action::Show(Pane::Events)]), "dynamo-ctl audit list");
 }
 
-/// In these seconds everybody answers here, and each of these observers has given up node 3.
+/// Plays six seconds in which all nodes respond, but `observers` report node 3 down.
 fn without_hearing_node_3(app: &mut App, observers: &[u64]) {
     for second in 10..16 {
         for mut response in fixture::response(second) {
@@ -366,7 +367,7 @@ fn a_node_that_starts_over_and_over_has_an_event_each_time() {
             if let (Some(Ok(Seen::Telemetry(page))), true) =
                 (&mut response.answer, response.from == address(2))
             {
-                // A life of six seconds, in the first of which it has nothing to say yet.
+                // Each incarnation lasts six seconds and has no sample in its first.
                 page.boot = Boot(second / 6 + 1);
                 let sequence = second % 6;
                 page.newest = sequence;

@@ -1,5 +1,5 @@
-//! The real program in a real terminal: it starts while the cluster is down, follows keys and sizes, and gives the
-//! terminal back as it was, whatever ends or stops it.
+//! Runs the binary in a pseudo-terminal. It must start while the cluster is down, handle keys and resizes,
+//! and restore the terminal on every kind of exit or suspend.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "what fails in a test is a finding")]
 
@@ -21,7 +21,7 @@ use tempfile::TempDir;
 /// Ctrl-Z, as a terminal sends it.
 const CTRL_Z: &str = "\u{1a}";
 
-/// A home with a profile of a cluster that is down: nobody listens there.
+/// A home directory with a profile for an unreachable cluster.
 struct Home {
     folder: TempDir,
 }
@@ -46,7 +46,7 @@ impl Home {
         self.folder.path().join("dynamo")
     }
 
-    /// The program, that looks five times a second.
+    /// A dynamo-top command that polls five times a second.
     fn top(&self) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_dynamo-top"));
         command.env("XDG_CONFIG_HOME", self.folder.path()).env("HOME", self.folder.path());
@@ -93,7 +93,7 @@ fn keys_and_sizes_are_followed(home: &Home) {
         pty.wait_for(&format!("{columns}x{rows}"), fits);
     }
     for round in 0..100 {
-        // No waiting in between: the key comes while the program still looks at the new size.
+        // Do not wait, so that the key arrives while the resize is being handled.
         pty.resize(80, 24 + round % 2);
         pty.press("?");
         let is_helping = round % 2 == 0;
@@ -114,7 +114,7 @@ fn a_signal_gives_the_terminal_back(home: &Home, signal: Signal) {
     pty.expect_restored();
 }
 
-/// As a user would: from a shell that has job control.
+/// Suspends and resumes from a shell with job control.
 fn the_shell_gets_the_terminal_and_gives_it_back(home: &Home) {
     let top = home.top();
     let mut shell = Command::new("sh");
@@ -125,11 +125,11 @@ fn the_shell_gets_the_terminal_and_gives_it_back(home: &Home) {
     pty.wait_for("dynamo-top", |screen| screen.alternate_screen() && screen.contents().contains("DOWN"));
     for _ in 0..2 {
         pty.press(CTRL_Z);
-        // What is typed before the shell says so may still be a key for the program.
+        // Until the shell reports the stop, dynamo-top may still consume input.
         pty.wait_for("the shell", |screen| {
             Pty::looks_restored(screen) && screen.contents().contains("Stopped")
         });
-        // The shell reads lines and echoes them again.
+        // Line buffering and echo are restored.
         pty.press("echo $((6 * 7)) is the answer\n");
         pty.wait_for_text("42 is the answer");
         pty.press("clear; fg\n");
@@ -137,7 +137,7 @@ fn the_shell_gets_the_terminal_and_gives_it_back(home: &Home) {
             screen.alternate_screen() && screen.hide_cursor() && screen.contents().contains("DOWN")
         });
     }
-    // Keys are read as keys again, one by one.
+    // Raw mode is active again.
     pty.press("?");
     pty.wait_for_text("Quit dynamo-top");
     pty.press("qq");
@@ -160,7 +160,7 @@ fn colours_are_left_out_where_nobody_wants_them(home: &Home) {
     }
 }
 
-/// What is said in a terminal before it is taken.
+/// The error output of a run that exits before setting up the terminal.
 fn refused(home: &Home) -> String {
     let mut pty = Pty::start(&home.top(), 200, 24);
     assert_eq!(pty.wait_for_end().exit_code(), 2);
@@ -183,7 +183,7 @@ fn keys_that_are_bound_wrongly_are_named(home: &Home) {
     pty.expect_restored();
 }
 
-/// Set for the process that is to panic.
+/// Tells the child process which thread should panic.
 const PANICS: &str = "DYNAMO_TOP_TEST_PANICS";
 
 #[test]
@@ -207,7 +207,7 @@ fn a_panic_in_any_thread_gives_the_terminal_back_and_is_read() {
     }
 }
 
-/// Not a test by itself: what runs in the terminal of the one above.
+/// The child process of the test above.
 #[test]
 #[ignore = "the child process of a test"]
 fn a_screen_that_panics() {

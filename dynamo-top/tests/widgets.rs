@@ -1,5 +1,5 @@
-//! Each widget over glyph sets, colour modes and sizes: pictures for eyes, and a property for everything else.
-//! `INSTA_UPDATE=always` rewrites the pictures.
+//! Snapshot and property tests of each widget across glyph sets, colour depths and sizes.
+//! `INSTA_UPDATE=always` updates the snapshots.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "what fails in a test is a finding")]
 
@@ -35,7 +35,7 @@ fn text(buffer: &Buffer) -> String {
     lines.map(|line| line.trim_end().to_owned()).collect::<Vec<_>>().join("\n")
 }
 
-/// What was drawn, then a letter for each style, then what the letters are.
+/// The buffer's text, a map with one letter per style, and the legend for that map.
 fn styled(buffer: &Buffer) -> String {
     let mut known: Vec<Style> = vec![Style::reset()];
     let mut letters = String::new();
@@ -68,7 +68,7 @@ fn drawn(width: u16, height: u16, draw: impl Fn(Rect, &mut Buffer)) -> Buffer {
     buffer
 }
 
-/// The same in each set of glyphs, one below the other.
+/// Renders once per glyph set.
 fn in_all_glyphs(width: u16, height: u16, draw: impl Fn(Skin, Rect, &mut Buffer)) -> String {
     let pictures = Glyphs::value_variants().iter().map(|glyphs| {
         let picture = drawn(width, height, |area, buffer| draw(skin(*glyphs), area, buffer));
@@ -77,7 +77,7 @@ fn in_all_glyphs(width: u16, height: u16, draw: impl Fn(Skin, Rect, &mut Buffer)
     pictures.collect::<Vec<_>>().join("\n\n")
 }
 
-/// The same in each colour mode and scheme, with its colours.
+/// Renders once per colour depth and scheme, including styles.
 fn in_all_colours(width: u16, height: u16, draw: impl Fn(Skin, Rect, &mut Buffer)) -> String {
     let mut pictures = Vec::new();
     for (scheme, depth) in [
@@ -159,7 +159,7 @@ fn bullet() {
     insta::assert_snapshot!("bullet_colours", in_all_colours(20, 2, draw_bullets));
 }
 
-/// A second's requests: most around 2 ms, with a slow phase and a gap.
+/// Per-second latencies: mostly around 2 ms, with a slow phase and a gap.
 fn seconds() -> Vec<Option<Vec<Bucket>>> {
     let second = |at: u32| {
         if (22..25).contains(&at) {
@@ -401,7 +401,7 @@ fn the_last_line_of_the_help_can_be_reached() {
     }
 }
 
-/// Mostly small, where it gets tight.
+/// Biased towards small sizes, where layout is hardest.
 fn sizes() -> impl Strategy<Value = (u16, u16)> {
     prop_oneof![4 => (0u16..60, 0u16..20), 1 => (0u16..300, 0u16..100)]
 }
@@ -414,7 +414,7 @@ proptest! {
         for glyphs in Glyphs::value_variants() {
             let skin = skin(*glyphs);
             for draw in [draw_strip, draw_bullets, draw_heatmap, draw_ranks, draw_matrix, draw_sparks, draw_table, draw_footer, draw_help] {
-                // The area reaches over the screen's end, and nothing may be set outside of the area.
+                // The area extends beyond the screen, and nothing may be drawn outside the area.
                 let screen = Rect::new(0, 0, width, height);
                 let mut buffer = Buffer::empty(screen);
                 draw(skin, Rect::new(x, y, width, height), &mut buffer);

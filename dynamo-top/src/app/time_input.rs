@@ -4,29 +4,25 @@ use jiff::civil::{DateTime, Time};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 
-/// How a time of day may be written.
 const TIMES: [&str; 2] = ["%H:%M:%S", "%H:%M"];
 
-/// How a day with its time may be written.
 const DAYS: [&str; 2] = ["%Y-%m-%d %H:%M:%S", "%Y-%m-%d %H:%M"];
 
-/// What can be typed, for whoever typed something else.
+/// Examples of valid input, for error messages.
 pub const FORMS: &str = "10:42:07, 11-23 10:42, 2026-11-23T10:42:07Z or 5m ago";
 
 /// The time range that has data, in Unix milliseconds.
 #[derive(Debug, Clone, Copy)]
 pub struct TimeBounds {
-    /// The oldest moment.
     pub oldest_ms: u64,
-    /// The newest.
     pub newest_ms: u64,
-    /// Whether there may be something behind it: in a recording.
+    /// Whether data may follow `newest_ms`, as in a recording.
     pub can_come: bool,
 }
 
 impl TimeBounds {
-    /// Which of several moments is meant that lie a day apart, the earliest first: the last that is known,
-    /// else the next that can come, else the last that is over.
+    /// Resolves a time of day, given its candidates on consecutive days in ascending order. Prefers the
+    /// latest within the bounds, then the next future one if allowed, then the latest past one.
     fn choose(self, moments: &[u64]) -> Option<u64> {
         let over = moments.iter().rev().find(|at_ms| **at_ms <= self.newest_ms);
         let next = moments.iter().find(|at_ms| **at_ms > self.newest_ms).filter(|_| self.can_come);
@@ -34,14 +30,14 @@ impl TimeBounds {
     }
 }
 
-/// The moment that a text means, Unix milliseconds; `None`: it means none. A day without its year is
-/// the one that lies nearest; for a time without its day see [`TimeBounds`].
+/// Parses `text` into Unix milliseconds. A date without a year resolves to the nearest year, and a time
+/// without a date is resolved against the [`TimeBounds`].
 pub fn read(text: &str, known: TimeBounds, zone: &TimeZone) -> Option<u64> {
     let text = text.trim();
     if let Ok(instant) = text.parse::<Timestamp>() {
         return millis(instant);
     }
-    // With a colon it is a time of day, and no duration of so many hours.
+    // `10:42:07` also parses as a duration, but means a time of day.
     if let Some(ago) = text.parse::<SignedDuration>().ok().filter(|_| !text.contains(':')) {
         return known.newest_ms.checked_sub(u64::try_from(ago.unsigned_abs().as_millis()).ok()?);
     }
@@ -75,7 +71,7 @@ mod tests {
     const DAY_MS: u64 = 86_400_000;
 
     fn read_where(text: &str, newest_ms: u64, can_come: bool) -> Option<u64> {
-        // As much as nodes remember.
+        // Nodes retain six hours of history.
         let known = TimeBounds { oldest_ms: newest_ms - DAY_MS / 4, newest_ms, can_come };
         super::read(text, known, &TimeZone::UTC)
     }

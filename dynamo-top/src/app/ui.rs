@@ -11,54 +11,50 @@ use crate::tui::widget::table::Sort;
 /// The user's selections.
 #[derive(Debug, Clone)]
 pub struct Ui {
-    /// What is shown.
+    /// The open pane.
     pub pane: Pane,
-    /// Who has the keys in the overview.
+    /// The pane with keyboard focus in the overview.
     pub focus: Pane,
-    /// Which operations are shown where only one kind is.
+    /// Selects reads or writes in panes that show only one of them.
     pub kind: OpKind,
     /// Whether ranges are shaded by bytes, not by operations.
     pub by_bytes: bool,
-    /// Whether help is shown.
     pub shows_help: bool,
-    /// By how many lines help is scrolled.
+    /// The scroll offset of the help, in lines.
     pub help_scroll: usize,
-    /// Whether resource usage is shown.
     pub shows_cost: bool,
-    /// Only what has this in its name is shown; empty: everything.
+    /// A case-insensitive substring filter on names. Empty matches everything.
     pub filter: String,
-    /// The order of the nodes; `None`: the usual one.
+    /// The sort order of the node table; `None` for the default.
     pub sort: Option<Sort>,
     /// The order of the open listing; `None`: its default.
     pub listing_sort: Option<Sort>,
     /// The pane from which this one was opened, with its selected line and order.
     pub parent: Option<(Pane, usize, Option<Sort>)>,
-    /// Whose largest keys are shown.
+    /// The scope of the largest-keys pane.
     pub scope: Scope,
-    /// By which columns they can be sorted: those that were shown last.
+    /// The sortable columns: those visible in the last frame.
     pub columns: Vec<usize>,
-    /// The address of the chosen node.
+    /// The address of the selected node.
     pub node: Option<String>,
     /// The range under the cursor.
     pub range: usize,
-    /// The row of the heat map under the cursor, from below; `None`: there is no cursor.
+    /// The heat map row under the cursor, counted from the bottom; `None` hides the cursor.
     pub row: Option<u16>,
     /// The cell of the matrix under the cursor.
     pub cell: (usize, usize),
-    /// The chosen line of moves, maintenance, events and findings.
+    /// The selected line in list panes.
     pub line: usize,
-    /// With what everything is drawn.
     pub skin: Skin,
-    /// What was just done, in words, until the next key.
+    /// A status message, shown until the next key press.
     pub message: Option<String>,
-    /// A line that is being typed.
+    /// The open input prompt.
     pub prompt: Option<Prompt>,
-    /// How far a step up or down goes on the strip; by the last drawing.
+    /// The ranges that a vertical cursor step skips on the ring strip, as of the last frame.
     pub strip_step: usize,
 }
 
 impl Ui {
-    /// At the beginning, drawn with this.
     pub fn new(skin: Skin) -> Self {
         Self {
             pane: Pane::Overview,
@@ -86,27 +82,26 @@ impl Ui {
         }
     }
 
-    /// The pane that has the keys.
+    /// The pane with keyboard focus.
     pub fn focused(&self) -> Pane {
         if self.pane == Pane::Overview { self.focus } else { self.pane }
     }
 
-    /// Where a key is pressed.
+    /// The context for looking up key bindings.
     pub fn context(&self) -> Context {
         if self.shows_help { Context::Help } else { Context::Pane(self.pane) }
     }
 
-    /// Whether a name is to be shown.
     pub fn passes(&self, name: &str) -> bool {
         self.filter.is_empty() || name.to_lowercase().contains(&self.filter.to_lowercase())
     }
 
-    /// Whether something is to be shown that has several names.
+    /// Whether any of the names matches the filter.
     pub fn passes_any<'a>(&self, names: impl IntoIterator<Item = &'a str>) -> bool {
         names.into_iter().any(|name| self.passes(name))
     }
 
-    /// The filter, where it leaves anything out: not where only sums are shown, or each node beside each.
+    /// The filter, if it is set and applies to the open pane. Aggregate and pairwise views ignore it.
     pub fn filter_in_force(&self) -> Option<&str> {
         let is_obeyed = !matches!(self.pane, Pane::Latency | Pane::Matrix | Pane::NodeDetail);
         (is_obeyed && !self.filter.is_empty()).then_some(self.filter.as_str())

@@ -15,14 +15,13 @@ use crate::view::findings::sign;
 use crate::view::listing::Listing;
 use crate::view::value::Value;
 
-/// Rows and columns.
+/// A pane in tabular form.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Sheet {
     columns: Vec<&'static str>,
     rows: Vec<Vec<Value>>,
 }
 
-/// A pane.
 pub fn of(model: &Model, pane: Pane) -> Sheet {
     match pane {
         Pane::Overview => overview(model),
@@ -49,7 +48,7 @@ pub fn of(model: &Model, pane: Pane) -> Sheet {
     }
 }
 
-/// One line that says what the whole is.
+/// The one-line cluster summary.
 pub fn headline(model: &Model) -> String {
     let head = &model.head;
     let name = head.cluster.as_deref().unwrap_or(&head.profile);
@@ -66,7 +65,7 @@ pub fn headline(model: &Model) -> String {
     )
 }
 
-/// One line of what is wrong.
+/// Formats a finding as one line.
 pub fn finding(finding: &Finding) -> String {
     let steps: String = finding.steps.iter().flat_map(|step| ["   ", step]).collect();
     format!("{}{} {}{steps}\n", if finding.symptom { "  " } else { "" }, sign(finding.severity), finding.text)
@@ -189,7 +188,7 @@ fn node(row: &NodeRow) -> Vec<Value> {
     ]
 }
 
-/// A row for all, then one a rank, then one a replica.
+/// A total row, then one row per rank and one per replica.
 fn latency(model: &Model) -> Sheet {
     let mut rows = Vec::new();
     for latency in [&model.reads, &model.writes] {
@@ -342,7 +341,7 @@ fn findings(model: &Model) -> Sheet {
 }
 
 impl Sheet {
-    /// With headings, columns as wide as they need to be; numbers end where their column ends.
+    /// Formats a table with headings, fitted column widths and right-aligned numbers.
     pub fn table(&self) -> String {
         let rows: Vec<Vec<String>> =
             self.rows.iter().map(|row| row.iter().map(Value::human).collect()).collect();
@@ -380,12 +379,11 @@ impl Sheet {
         self.rows.drain(rows.min(self.rows.len())..).count()
     }
 
-    /// The names of the columns.
     pub fn csv_head(&self) -> String {
         format!("at_ms,{}\n", self.columns.join(","))
     }
 
-    /// The rows, each with the moment that it is of, Unix milliseconds.
+    /// Formats the rows as CSV, each prefixed with the Unix time `at_ms`.
     pub fn csv(&self, at_ms: u64) -> String {
         let line = |row: &Vec<Value>| {
             let cells: Vec<String> = row.iter().map(Value::machine).collect();

@@ -8,7 +8,7 @@ use flate2::bufread::GzDecoder;
 
 use crate::input::replay::{Replay, ReplayError};
 
-/// How long the end of a recording is shown before it begins again.
+/// How long the last frame is shown before the demo restarts.
 pub const LOOP_DELAY: Duration = Duration::from_secs(8);
 
 /// One of the recordings.
@@ -39,7 +39,6 @@ pub enum Demo {
 }
 
 impl Demo {
-    /// Opens it.
     pub fn open(self) -> Result<Replay, ReplayError> {
         let packed: &[u8] = match self {
             Self::Tour => {

@@ -26,15 +26,14 @@ pub use queries::QuerySchedule;
 pub use schedule::{PollTargets, Schedule, Topic};
 pub use wall_clock::WallClock;
 
-/// How long an answer is waited for; then the node is as good as silent.
+/// A node that takes longer to respond counts as unresponsive.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A node's response to one request, or the error.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Response {
-    /// When, Unix milliseconds.
+    /// The Unix time of arrival.
     pub at_ms: u64,
-    /// Who.
     pub from: SocketAddr,
     /// The response to a [`Look`]; `None` if only reports or a scan were requested.
     pub answer: Option<Result<Seen, String>>,
@@ -45,12 +44,12 @@ pub struct Response {
 }
 
 impl Response {
-    /// An answer without reports.
+    /// A response without reports.
     pub fn new(at_ms: u64, from: SocketAddr, answer: Result<Seen, String>) -> Self {
         Self { answer: Some(answer), ..Self::of_reports(at_ms, from, Vec::new()) }
     }
 
-    /// Reports alone.
+    /// A response with only reports.
     pub fn of_reports(at_ms: u64, from: SocketAddr, reports: Vec<Report>) -> Self {
         Self { at_ms, from, answer: None, reports, scan: None }
     }
@@ -72,11 +71,11 @@ pub struct Poller {
 }
 
 impl Poller {
-    /// As the profile says. Nobody is dialled yet.
+    /// Creates a poller for the profile's cluster. Connections are opened lazily.
     pub async fn open(profile: &Profile) -> Result<Self, ClientError> {
         let credentials = profile.credentials(Plane::Look)?;
         let mut settings = Settings::default();
-        // A node that comes back is to be seen within a second or two.
+        // Detect a restarted node within a second or two.
         settings.link.back_off_max = Duration::from_secs(1);
         let met = Acquaintances::of(credentials.identity().cluster);
         let observer =
@@ -93,17 +92,17 @@ impl Poller {
         })
     }
 
-    /// The addresses to begin with.
+    /// The seed addresses.
     pub fn addresses(&self) -> &[SocketAddr] {
         self.observer.addresses()
     }
 
-    /// Unix milliseconds, never less than before.
+    /// Monotonic Unix time.
     pub fn now_ms(&self) -> u64 {
         self.wall.now_ms()
     }
 
-    /// Asks everything that is due.
+    /// Sends the requests that are due.
     pub fn ask(&mut self, wanted: &PollTargets) {
         self.wall.follow(WallClock::machine_ms());
         let due = self.schedule.due(self.now_ms(), wanted);
@@ -160,7 +159,7 @@ impl Poller {
         self.schedule.is_backfilling()
     }
 
-    /// The next answer; `None` when no request is in flight. Cancel safe.
+    /// The next response, or `None` if no request is in flight. Cancel safe.
     pub async fn next(&mut self) -> Option<Response> {
         loop {
             let completed = tokio::select! {
@@ -176,7 +175,7 @@ impl Poller {
                 else => return None,
             };
             let Ok((from, topic, answer, reports)) = completed else {
-                // A question that broke off is not owed any more; which one it was is not known.
+                // A task failed without identifying its request, so allow all requests to be resent.
                 self.schedule.clear_in_flight();
                 continue;
             };
@@ -186,7 +185,7 @@ impl Poller {
             }
             let answer = match answer {
                 Ok(seen) => Ok(seen),
-                // Whether a node is silent is known by what it is asked most often.
+                // Only the most frequent request determines whether a node is reachable.
                 Err(error) if topic == Topic::Seconds => {
                     Err(error.cause().unwrap_or_else(|| error.to_string()))
                 }
@@ -208,7 +207,7 @@ impl Poller {
         let observer = self.observer.clone();
         self.asked.spawn(async move {
             let answer = match observer.ask(address, look).await {
-                // That it waits is all the status that it has.
+                // A node that is waiting to join has no status, only an identity.
                 Err(error)
                     if topic == Topic::Status && matches!(error.failure(), Some(Failure::Waiting { .. })) =>
                 {

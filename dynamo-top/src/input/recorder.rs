@@ -24,18 +24,16 @@ impl std::fmt::Debug for Recorder {
     }
 }
 
-/// A recording cannot be written.
+/// A failure to write a recording.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot record to {}: {source}", .path.display())]
 pub struct RecordError {
-    /// Which file.
     pub path: PathBuf,
-    /// What the operating system said.
     pub source: io::Error,
 }
 
 impl Recorder {
-    /// Begins a recording in a file that must not be there yet.
+    /// Creates the file and writes the header. Fails if the file exists.
     pub fn create(path: &Path, header: &Header) -> Result<Self, RecordError> {
         let open = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);
         let file = open.map_err(|source| RecordError { path: path.to_owned(), source })?;
@@ -50,12 +48,12 @@ impl Recorder {
         Ok(recorder)
     }
 
-    /// Writes an answer.
+    /// Appends a response.
     pub fn write(&mut self, response: &Response) -> Result<(), RecordError> {
         self.line(&recording::write(response))
     }
 
-    /// Hands over to the operating system what was written.
+    /// Flushes buffered data to the operating system.
     pub fn flush(&mut self) -> Result<(), RecordError> {
         let flushed = self.file.flush();
         self.checked(flushed)

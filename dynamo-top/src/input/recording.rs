@@ -36,42 +36,42 @@ use shared::wire::{self, Plane};
 
 use crate::input::poller::Response;
 
-/// What `format` says.
+/// The value of the header's `format` field.
 const FORMAT: &str = "dynamo-recording";
 
-/// The version that is written.
+/// The format version.
 const VERSION: u32 = 1;
 
 /// An invalid line in a recording.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ParseError {
-    /// It is not JSON with the fields that there should be.
+    /// Invalid JSON, or missing or invalid fields.
     #[error("{0}")]
     Malformed(String),
-    /// It is a recording of another kind or version.
+    /// An unsupported format, version or protocol.
     #[error("unsupported format {found}; expected {FORMAT} version {VERSION} with {wire} or older", wire = wire_name())]
     Other {
-        /// What it says of itself.
+        /// The format that the header declares.
         found: String,
     },
 }
 
-/// The first line.
+/// The first line of a recording.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Header {
     format: String,
     version: u32,
     wire: String,
-    /// What whoever recorded called the cluster.
+    /// The profile used for recording.
     pub profile: String,
-    /// When it was begun, Unix milliseconds.
+    /// The Unix time at which recording started.
     pub began_ms: u64,
-    /// Whom it began with; others were learnt of later.
+    /// The seed addresses. Other nodes are discovered from responses.
     pub addresses: Vec<SocketAddr>,
-    /// The machine that recorded.
+    /// The recording host.
     #[serde(default)]
     pub host: String,
-    /// The CA directory there.
+    /// The CA directory on that host.
     #[serde(default)]
     pub authority: Option<String>,
 }
@@ -80,7 +80,7 @@ pub struct Header {
 struct Line<'a> {
     at_ms: u64,
     from: SocketAddr,
-    /// Empty: there is none.
+    /// Empty if absent.
     #[serde(borrow, skip_serializing_if = "str::is_empty", default)]
     seen: Cow<'a, str>,
     #[serde(skip_serializing_if = "Option::is_none", default)]
@@ -92,7 +92,7 @@ struct Line<'a> {
 }
 
 impl Header {
-    /// Of a recording that begins now.
+    /// A header for the current format and protocol.
     pub fn new(profile: String, began_ms: u64, addresses: Vec<SocketAddr>) -> Self {
         Self {
             format: FORMAT.to_owned(),
@@ -106,7 +106,7 @@ impl Header {
         }
     }
 
-    /// From where it was recorded, as far as the commands of findings depend on that.
+    /// The facts about the recording host that suggested commands depend on.
     pub fn viewpoint(&self) -> Viewpoint {
         Viewpoint {
             host: self.host.clone(),
@@ -115,12 +115,12 @@ impl Header {
         }
     }
 
-    /// As a line, without its end.
+    /// Serializes the header, without a trailing newline.
     pub fn write(&self) -> String {
         json(self)
     }
 
-    /// The header that a line is.
+    /// Parses and validates a header line.
     pub fn read(line: &str) -> Result<Self, ParseError> {
         let header: Self = serde_json::from_str(line).map_err(malformed)?;
         if header.format != FORMAT || header.version != VERSION || header.protocol().is_none() {
@@ -130,14 +130,14 @@ impl Header {
         Ok(header)
     }
 
-    /// In which protocol its answers are encoded; `None`: this program does not speak it.
+    /// The protocol that encodes the responses, or `None` if it is unsupported.
     pub fn protocol(&self) -> Option<Protocol> {
         let (plane, protocol) = Plane::from_alpn(self.wire.as_bytes())?;
         (plane == Plane::Look).then_some(protocol)
     }
 }
 
-/// An answer as a line, without its end.
+/// Serializes a response, without a trailing newline.
 pub fn write(response: &Response) -> String {
     let (seen, silent) = match &response.answer {
         Some(Ok(seen)) => (STANDARD.encode(wire::encode(seen)), None),
@@ -150,7 +150,7 @@ pub fn write(response: &Response) -> String {
     json(&Line { at_ms: response.at_ms, from: response.from, seen: seen.into(), silent, reports, scan })
 }
 
-/// The answer that a line is, of a recording in this protocol.
+/// Parses a response line encoded with `protocol`.
 pub fn read(protocol: Protocol, line: &str) -> Result<Response, ParseError> {
     let line: Line<'_> = serde_json::from_str(line).map_err(malformed)?;
     let answer = match (&*line.seen, line.silent) {

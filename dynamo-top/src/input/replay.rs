@@ -11,31 +11,27 @@ use shared::wire::Protocol;
 use crate::input::poller::Response;
 use crate::input::recording::{self, Header, ParseError};
 
-/// Longest line; a page of samples takes less than half of it.
+/// More than twice the size of a page of samples.
 const LINE_BYTES_MAX: u64 = 4 * 1024 * 1024;
 
-/// How much is read at once: a few answers of a busy node.
+/// The read buffer holds a few responses from a busy node.
 const READ_BYTES: usize = 64 * 1024;
 
-/// A recording cannot be played, or not to its end.
+/// A failure to open a recording or to read it to the end.
 #[derive(Debug, thiserror::Error)]
 pub enum ReplayError {
-    /// It cannot be read.
+    /// An I/O error.
     #[error("cannot read the recording {}: {source}", .path.display())]
     File {
-        /// Which file.
         path: PathBuf,
-        /// What the operating system said.
         source: io::Error,
     },
-    /// It is none, or is corrupt from a line on; what comes before it was played.
+    /// The file is not a recording, or has an invalid line. Earlier lines are still replayed.
     #[error("the recording {} is corrupt or truncated at line {line}: {source}", .path.display())]
     Corrupt {
-        /// Which file.
         path: PathBuf,
-        /// Which line, from one.
+        /// One-based.
         line: u64,
-        /// What is wrong with it.
         source: ParseError,
     },
 }
@@ -60,14 +56,14 @@ impl std::fmt::Debug for Replay {
 }
 
 impl Replay {
-    /// Opens a file, and reads its header and first answer.
+    /// Opens a file and reads its header and first response.
     pub fn open(path: &Path) -> Result<Self, ReplayError> {
         let text = unpacked(path).and_then(TextReader::new);
         let text = text.map_err(|source| ReplayError::File { path: path.to_owned(), source })?;
         Self::read(path, BufReader::with_capacity(READ_BYTES, text))
     }
 
-    /// Reads from anywhere; the path is what errors name.
+    /// Reads a recording from `input`. `path` is used only in errors.
     pub fn read(path: &Path, input: impl BufRead + Send + 'static) -> Result<Self, ReplayError> {
         let mut replay = Self {
             path: path.to_owned(),
@@ -86,17 +82,16 @@ impl Replay {
         Ok(replay)
     }
 
-    /// Its first line.
     pub fn header(&self) -> &Header {
         &self.header
     }
 
-    /// When the next answer was heard, Unix milliseconds; `None`: it is over.
+    /// The Unix time of the next response, or `None` at the end.
     pub fn next_ms(&self) -> Option<u64> {
         self.next.as_ref().map(|response| response.at_ms)
     }
 
-    /// The next answer, if it was heard by then.
+    /// Takes the next response if it was recorded at or before `until_ms`.
     pub fn take_until(&mut self, until_ms: u64) -> Option<Response> {
         if self.next_ms()? > until_ms {
             return None;
@@ -106,7 +101,7 @@ impl Replay {
         response
     }
 
-    /// What ended it before its time; `None`: nothing.
+    /// The error that ended the replay early, if any.
     pub fn broken(&self) -> Option<&ReplayError> {
         self.broken.as_ref()
     }
@@ -128,7 +123,7 @@ impl Replay {
         };
     }
 
-    /// Whether there is another line. Blank ones are passed over: editors leave them at the end.
+    /// Reads the next line, returning false at the end. Skips blank lines, which editors may append.
     fn next_line(&mut self) -> Result<bool, ReplayError> {
         loop {
             let is_there = self.next_text()?;
@@ -154,7 +149,7 @@ impl Replay {
     }
 }
 
-/// What a file holds, whether it was compressed with gzip or not.
+/// Opens a file, decompressing it if it is gzipped.
 fn unpacked(path: &Path) -> io::Result<Box<dyn Read + Send>> {
     let mut file = BufReader::new(File::open(path)?);
     let is_gzip = file.fill_buf()?.starts_with(&[0x1f, 0x8b]);

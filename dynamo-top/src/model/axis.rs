@@ -5,46 +5,43 @@ use serde::Serialize;
 use crate::state::cluster::ClusterState;
 use crate::state::event_log::{Entry, MarkerKind};
 
-/// A range of time, cut into columns of equal length.
+/// A time range divided into equal columns.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Axis {
     /// When the first column begins, in Unix milliseconds.
     pub from_ms: u64,
     /// When the last column ends.
     pub to_ms: u64,
-    /// How long a column is.
+    /// The duration of a column.
     pub step_ms: u64,
-    /// How many there are.
     pub columns: usize,
-    /// How many of the first columns lie before everything that is known: they are no gaps.
+    /// The number of leading columns that precede all history. They are not drawn as gaps.
     #[serde(skip)]
     pub unknown: usize,
-    /// What happened in this time, in order.
+    /// The events in the range, oldest first.
     pub markers: Vec<Marker>,
 }
 
-/// Something that happened, on the axis.
+/// An event on the time axis.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Marker {
-    /// In which column, from zero.
+    /// Zero-based.
     pub column: usize,
-    /// When, in Unix milliseconds.
+    /// Unix time.
     pub at_ms: u64,
-    /// What kind of thing.
     pub kind: MarkerKind,
-    /// In words.
     pub text: String,
 }
 
 impl Axis {
-    /// The last so many columns of this length, ending at this moment.
+    /// An axis of `columns` steps that ends at `to_ms`.
     pub fn ending(to_ms: u64, step_ms: u64, columns: usize) -> Self {
         let span_ms = step_ms.saturating_mul(columns as u64);
         let from_ms = to_ms.saturating_sub(span_ms);
         Self { from_ms, to_ms, step_ms, columns, unknown: 0, markers: Vec::new() }
     }
 
-    /// Takes note of when the first begins of which anything is known, Unix milliseconds; `None`: nothing is.
+    /// Sets the Unix time at which history begins; `None` if there is no history.
     pub fn begin_at(&mut self, first_ms: Option<u64>) {
         self.unknown = match first_ms {
             Some(first_ms) if first_ms < self.from_ms => 0,
@@ -53,7 +50,7 @@ impl Axis {
         };
     }
 
-    /// The column of a moment; `None`: it lies outside.
+    /// The column that contains `at_ms`, or `None` if it is out of range.
     pub fn column_of(&self, at_ms: u64) -> Option<usize> {
         let offset = at_ms.checked_sub(self.from_ms)? / self.step_ms.max(1);
         usize::try_from(offset).ok().filter(|column| *column < self.columns)
@@ -65,7 +62,7 @@ impl Axis {
     }
 }
 
-/// What is marked on an axis.
+/// The markers for the events within the axis.
 pub fn markers(state: &ClusterState, axis: &Axis) -> Vec<Marker> {
     let marker = |entry: &Entry| {
         Some(Marker {
@@ -78,7 +75,7 @@ pub fn markers(state: &ClusterState, axis: &Axis) -> Vec<Marker> {
     state.event_log.between(axis.from_ms, axis.to_ms).filter_map(marker).collect()
 }
 
-/// What happened, in words, with the node that it happened to.
+/// Describes an event, prefixed with its node's name.
 pub fn describe(state: &ClusterState, entry: &Entry) -> String {
     let name = entry.node.map(|node| state.name_of(node) + " ").unwrap_or_default();
     name + &super::events::text(state, entry)

@@ -22,10 +22,8 @@ pub struct Buckets {
 /// One bucket. Sizes count one replica, uncompressed.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct BucketRow {
-    /// Its id.
     #[serde(skip)]
     pub id: BucketId,
-    /// Its name.
     pub name: String,
     /// Keys with a value.
     pub keys: u64,
@@ -57,7 +55,6 @@ pub struct LargestKeys {
 /// A large key.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct KeyRow {
-    /// Its bucket.
     pub bucket: String,
     /// The key, escaped.
     pub key: String,

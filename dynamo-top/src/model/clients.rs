@@ -50,9 +50,8 @@ pub struct ClientRow {
 pub struct ErrorCount {
     /// The error code.
     pub code: String,
-    /// The Redis command.
+    /// The Redis command, if any.
     pub command: Option<String>,
-    /// The bucket.
     pub bucket: Option<String>,
     /// In the last minute.
     pub count: u64,

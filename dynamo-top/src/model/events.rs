@@ -7,23 +7,21 @@ use crate::state::cluster::ClusterState;
 use crate::state::event_log::{Entry, EntryKind};
 use crate::text::variant_name;
 
-/// How many are shown at most.
 const SHOWN_MAX: usize = 300;
 
-/// Something that happened.
+/// A row of the events pane.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct EventRow {
-    /// When, Unix milliseconds.
+    /// Unix time.
     pub at_ms: u64,
     /// `down`, `up`, `start`, `plan`, `commit`, `done`, `ring`, `audit`, `refused`.
     pub kind: String,
-    /// The node that it was seen on or that it is about.
+    /// The node that reported the event or is its subject.
     pub node: Option<String>,
-    /// In words.
     pub text: String,
 }
 
-/// What happened up to a moment, the newest first.
+/// The events up to the displayed time, newest first.
 pub fn of(scene: &Scene<'_>) -> Vec<EventRow> {
     let until_ms = scene.at_ms.saturating_add(1_000);
     let entries = scene.app.state.event_log.between(0, until_ms).rev().take(SHOWN_MAX);
@@ -37,8 +35,8 @@ pub fn of(scene: &Scene<'_>) -> Vec<EventRow> {
         .collect()
 }
 
-/// What happened. A node that kept running while peers reported it down was only unreachable. This is decided
-/// here because its own samples may arrive after their reports.
+/// Describes an event. A node that kept running while peers reported it down was only unreachable. This is
+/// decided here because its own samples may arrive after their reports.
 pub fn text(state: &ClusterState, entry: &Entry) -> String {
     let outage = match entry.kind {
         EntryKind::Down => Some(entry),

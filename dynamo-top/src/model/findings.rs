@@ -7,31 +7,30 @@ use serde::Serialize;
 
 use crate::model::scene::Scene;
 
-/// Something that an operator should know.
+/// A diagnosed problem or notice, prepared for display.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Finding {
-    /// How bad.
     pub severity: Severity,
-    /// A stable name for it, which `dynamo-ctl explain` knows.
+    /// The stable code that `dynamo-ctl explain` accepts.
     pub code: &'static str,
-    /// What, in words, with the numbers that show it.
+    /// A summary with the supporting numbers.
     pub text: String,
-    /// The node that it is about.
+    /// The affected node.
     pub node: Option<String>,
-    /// The zones that it is about.
+    /// The affected zones.
     pub zones: Vec<String>,
     /// The `dynamo-ctl` command that fixes it, or that shows more.
     pub command: String,
-    /// What to type, in order, each behind a prompt that names its machine.
+    /// The commands to run, in order, each prefixed with a prompt that names its host.
     pub steps: Vec<String>,
-    /// The same as one line for this machine.
+    /// The steps as a single command line to run on this machine.
     #[serde(skip)]
     pub line: String,
     /// The evidence, then the advice.
     pub details: Vec<String>,
-    /// Whether it follows from the nearest finding before it that is no symptom.
+    /// Whether it is caused by the nearest preceding finding that is not a symptom.
     pub symptom: bool,
-    /// When it began, where that is known, in Unix milliseconds.
+    /// The Unix time at which it began, if known.
     pub since_ms: Option<u64>,
     /// When it ended; `None` while it lasts.
     pub until_ms: Option<u64>,
@@ -67,7 +66,7 @@ impl Finding {
     }
 }
 
-/// The findings, and whether the moment was judged at all.
+/// Returns the findings, and whether checks ran for the displayed time.
 pub fn of(scene: &Scene<'_>) -> (Vec<Finding>, bool) {
     let app = scene.app;
     let verdict = scene.verdict();

@@ -13,21 +13,20 @@ use crate::stats::usage::ResourceUsage;
 /// The cluster summary in the header line.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Headline {
-    /// The profile, or the file that is played.
+    /// The name of the profile, live or recorded.
     pub profile: String,
     /// The cluster's name.
     pub cluster: Option<String>,
-    /// Whether time runs or stands.
+    /// Whether the display is live or frozen.
     pub mode: Mode,
-    /// Whether what runs is a recording.
     pub is_replay: bool,
-    /// Whether it is the one that is built in.
+    /// Whether the recording is built in.
     pub is_demo: bool,
-    /// Of the freshest node at the moment shown.
+    /// The best freshness of any node at the displayed time.
     pub freshness: Freshness,
-    /// The age of the newest sample at the moment shown, milliseconds.
+    /// The age of the newest sample at the displayed time.
     pub age_ms: Option<u64>,
-    /// The moment shown, in Unix milliseconds.
+    /// The displayed Unix time.
     pub at_ms: u64,
     /// Seconds between polls.
     pub delay_s: f64,
@@ -39,30 +38,26 @@ pub struct Headline {
     pub quorum: Option<[u8; 3]>,
     /// The replication factor that a running operation leads to.
     pub n_target: Option<u8>,
-    /// Q.
+    /// The partition count, Q.
     pub partitions: Option<u32>,
-    /// How many members there are.
+    /// The number of nodes, which the next three fields break down by freshness.
     pub nodes: usize,
-    /// Of these, how many are live.
     pub up: usize,
-    /// Of these, how many are stale.
     pub stale: usize,
-    /// Of these, how many are down.
     pub down: usize,
-    /// Gets a second, of all nodes.
+    /// Summed over all nodes.
     pub gets_per_s: Option<f64>,
-    /// Puts and deletes a second, of all nodes.
+    /// Puts and deletes, summed over all nodes.
     pub puts_per_s: Option<f64>,
-    /// Requests a second that failed, were rejected or have an unknown outcome.
+    /// Requests that failed, were rejected or have an unknown outcome.
     pub failures_per_s: Option<f64>,
-    /// When the window ended that everything is compared with, in Unix milliseconds; `None`: there is none.
+    /// The Unix time at which the baseline window ended, if a baseline is set.
     pub baseline_ms: Option<u64>,
     /// This process's resource usage.
     pub cost: Option<ResourceUsage>,
 }
 
 impl Headline {
-    /// Of a moment, with the nodes that there are.
     pub fn of(scene: &Scene<'_>, nodes: &Nodes) -> Self {
         let map = scene.app.state.map.as_ref();
         let states = || scene.moment.samples.values().filter_map(|sample| sample.state.as_ref());
@@ -71,7 +66,7 @@ impl Headline {
             let rates: Vec<f64> = scene.live().map(|sample| per_second(of(sample), sample.seconds)).collect();
             (!rates.is_empty()).then(|| rates.iter().sum())
         };
-        // Nobody may have been heard then: the cluster said so before.
+        // Fall back to the last cluster view if there are no samples for this time.
         let viewed = scene.cluster.as_ref();
         let mut operations = viewed.iter().flat_map(|view| &view.operations);
         let running = operations.find(|operation| operation.state == OperationState::Running);

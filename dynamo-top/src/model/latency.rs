@@ -13,84 +13,75 @@ use crate::state::scale::Scale;
 use crate::stats::digest::Digest;
 use crate::stats::op_kind::OpKind;
 
-/// From how many times the average share on a replica decides too often.
+/// A replica is a bottleneck if it completes more than this multiple of the average share of quorums.
 const DECIDES_TIMES: f64 = 2.0;
 
 /// A higher objective does not stretch the heat map, which would squeeze the data into a few rows.
 const OBJECTIVE_IN_VIEW_US: f64 = 100_000.0;
 
-/// Gets or puts, of all coordinators.
+/// Latency of gets or puts across all coordinators.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Latency {
-    /// Which.
     pub kind: OpKind,
-    /// How many are done in a second.
+    /// Successful requests.
     pub done_per_s: Option<f64>,
-    /// How many fail in a second.
     pub failed_per_s: Option<f64>,
-    /// Of how many a second nobody knows how they ended.
+    /// Requests with an unknown outcome.
     pub unknown_per_s: Option<f64>,
-    /// Median over the shown range of time, microseconds.
+    /// The median over the displayed time range.
     pub p50_us: Option<u64>,
-    /// The 99th percentile over the shown range of time.
+    /// The 99th percentile over the displayed time range.
     pub p99_us: Option<u64>,
-    /// The 99.9th percentile over the shown range of time.
+    /// The 99.9th percentile over the displayed time range.
     pub p999_us: Option<u64>,
-    /// The 99th percentile at the moment shown.
+    /// The 99th percentile at the displayed time.
     pub p99_now_us: Option<u64>,
-    /// What no operation should take longer than.
+    /// The latency objective.
     pub objective_us: u64,
-    /// The share of operations over the objective, in the shown range of time.
+    /// The share of requests that missed the objective in the displayed time range.
     pub over_objective: Option<f64>,
-    /// Median in the baseline, microseconds.
     pub baseline_p50_us: Option<u64>,
-    /// The 99th percentile in the baseline, microseconds.
     pub baseline_p99_us: Option<u64>,
-    /// Counts by time, column by column of the axis; `None`: no data, which is a gap and no zero.
+    /// One histogram per axis column. `None` is a gap in the data, not zero requests.
     #[serde(skip)]
     pub columns: Vec<Option<Digest>>,
-    /// Which durations are shown of them; `None`: there is no data.
+    /// The latency range of the heat map; `None` without data.
     #[serde(skip)]
     pub scale: Option<Scale>,
-    /// The first, the second... acknowledgement, over the shown range of time.
+    /// Latency of the first, second and later acknowledgements over the displayed time range.
     pub ranks: Vec<Rank>,
-    /// Who made how many quorums over the shown range of time, and whose answers come how late at the moment
-    /// shown; the most decisive first.
+    /// Per-replica statistics, sorted by quorums completed, highest first.
     pub replicas: Vec<Replica>,
 }
 
 /// Acknowledgements of one rank.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Rank {
-    /// The first is 1.
+    /// One-based.
     pub rank: usize,
-    /// Whether it is the one that makes the quorum.
+    /// Whether this acknowledgement completes the quorum.
     pub is_quorum: bool,
-    /// How many there were.
     pub count: u64,
-    /// Median, microseconds; at most an eighth too long, as is the other.
+    /// Overestimated by at most one eighth, as is `p99_us`.
     pub p50_us: Option<u64>,
-    /// The 99th percentile, microseconds.
     pub p99_us: Option<u64>,
 }
 
-/// One replica's answers.
+/// Response statistics of one replica.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Replica {
-    /// Whose.
     pub name: String,
-    /// Answers a second, at the moment shown.
+    /// The response rate at the displayed time.
     pub answers_per_s: f64,
-    /// Of all quorums in the shown range of time, how many its answer made.
+    /// The share of quorums in the displayed time range that its response completed.
     pub decides_share: f64,
-    /// Median at the moment shown, microseconds; for the screen told only of those that decide too often.
+    /// The median at the displayed time. Interactive mode computes it only for bottleneck replicas.
     pub p50_us: Option<u64>,
-    /// The 99th percentile at the moment shown, likewise.
+    /// The 99th percentile, under the same conditions as `p50_us`.
     pub p99_us: Option<u64>,
 }
 
 impl Latency {
-    /// Of a range of time, and of the moment that is its end.
     pub fn of(scene: &Scene<'_>, kind: OpKind) -> Self {
         let columns: Vec<Option<Digest>> = scene
             .columns
@@ -154,7 +145,7 @@ fn ranks(scene: &Scene<'_>, kind: OpKind, acks: &Acks) -> Vec<Rank> {
 }
 
 fn replicas(scene: &Scene<'_>, kind: OpKind, acks: &Acks) -> Vec<Replica> {
-    // Answers a second, and quorums that they made.
+    // The response rate and the number of quorums completed.
     let mut by_node: BTreeMap<NodeId, (f64, u64)> = BTreeMap::new();
     for (answered, seconds) in scene.moment.answered() {
         for (replica, tallies) in answered.tallies() {
@@ -189,20 +180,20 @@ fn replicas(scene: &Scene<'_>, kind: OpKind, acks: &Acks) -> Vec<Replica> {
     replicas.into_iter().map(|(_, replica)| replica).collect()
 }
 
-/// Whether a replica that makes this share of the quorums is the one that others wait for.
+/// Whether a replica that completes this share of quorums is the one that requests wait for.
 #[expect(clippy::cast_precision_loss, reason = "a handful")]
 pub fn decides_too_often(share: f64, replicas: usize) -> bool {
     share * replicas.max(1) as f64 > DECIDES_TIMES
 }
 
-/// A part of a whole; nothing of nothing is nothing.
+/// `part / whole`, or zero if `whole` is zero.
 #[expect(clippy::cast_precision_loss, reason = "a share is shown with two digits")]
 pub fn share(part: u64, whole: u64) -> f64 {
     if whole == 0 { 0.0 } else { part as f64 / whole as f64 }
 }
 
 impl OpKind {
-    /// What of a slot is about these.
+    /// Selects a column's statistics for this kind of operation.
     pub fn flow<'a>(self, column: &'a Column<'_>) -> &'a OpStats {
         match self {
             Self::Reads => &column.slot.reads,

@@ -11,9 +11,9 @@ use crate::state::clock::Mode;
 /// The data of the maintenance pane.
 #[derive(Debug, Clone, PartialEq, Default, Serialize)]
 pub struct Maintenance {
-    /// Who keeps hints for whom, the oldest first.
+    /// Pending hints by holder and owner, oldest first.
     pub hints: Vec<HintRow>,
-    /// Hints of all nodes.
+    /// Summed over all nodes.
     pub hints_total: Option<u64>,
     /// Keys with siblings, the most that any node has.
     pub conflicts: Option<u64>,
@@ -21,45 +21,44 @@ pub struct Maintenance {
     pub quarantined: Option<u64>,
     /// Rows awaiting purge on all nodes.
     pub reaping_waiting: Option<u64>,
-    /// For how long the oldest has been waiting, milliseconds.
+    /// The age of the oldest row awaiting purge.
     pub reaping_waiting_ms: u64,
     /// What blocks tombstone collection.
     pub held_up: Vec<String>,
-    /// What happens in a second, of all nodes, by the name of the counter.
+    /// Cluster-wide rates per second, by counter id.
     pub rates: Vec<(&'static str, Option<f64>)>,
     /// Anti-entropy progress by node.
     pub comparisons: Vec<RepairRow>,
 }
 
-/// Hints of one node for another.
+/// The hints that one node holds for another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct HintRow {
-    /// Who keeps them.
+    /// The node that holds the hints.
     pub keeper: String,
-    /// For whom.
+    /// The node that they are destined for.
     pub owner: String,
-    /// How many.
     pub hints: u64,
-    /// For how long without a break, milliseconds.
+    /// How long hints have been pending without interruption.
     pub age_ms: u64,
 }
 
 /// One node's anti-entropy progress.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct RepairRow {
-    /// Which.
     pub node: String,
     /// Partitions that it holds.
     pub owned: u32,
-    /// Of these, compared since it started.
+    /// Owned partitions that anti-entropy has checked since the node started.
     pub compared: u32,
-    /// How long ago the oldest whole round with a peer ended, milliseconds; `None`: not known, or none has.
+    /// The time since a complete round with the least recently checked peer; `None` if unknown or if no round
+    /// has completed.
     pub round_ms_ago: Option<u64>,
     /// Partitions that differed in the last rounds.
     pub differed: Option<u32>,
 }
 
-/// A name and what is counted under it.
+/// A counter's id and accessor.
 type Rate = (&'static str, fn(&Counters) -> u64);
 
 /// The counters shown as rates, by their stable ids in JSON and CSV output.
@@ -94,7 +93,6 @@ pub fn rate_label(id: &'static str) -> &'static str {
 }
 
 impl Maintenance {
-    /// Of a moment.
     pub fn of(scene: &Scene<'_>) -> Self {
         let states = || scene.moment.samples.values().filter_map(|sample| sample.state.as_ref());
         let is_heard = states().next().is_some();
@@ -156,7 +154,7 @@ fn comparisons(scene: &Scene<'_>) -> Vec<RepairRow> {
         .filter_map(|(_, source)| {
             let node = source.node?;
             let state = scene.moment.samples.get(&node)?.state.as_ref()?;
-            // What a node says of its rounds is of now.
+            // Repair status has no history, so it applies only to the live view.
             let repair = source.repair.as_ref().filter(|_| scene.app.clock.mode() == Mode::Live);
             let rounds = repair.map(|repair| &repair.rounds);
             Some(RepairRow {
@@ -173,7 +171,7 @@ fn comparisons(scene: &Scene<'_>) -> Vec<RepairRow> {
     rows
 }
 
-/// `node-10` comes behind `node-9`.
+/// A sort key that puts `node-10` after `node-9`.
 pub fn natural(name: &str) -> (usize, &str) {
     (name.len(), name)
 }

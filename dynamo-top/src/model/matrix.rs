@@ -13,31 +13,27 @@ use crate::stats::op_kind::OpKind;
 /// Coordinators by replicas. Rows and columns are the same nodes in the same order.
 #[derive(Debug, Clone, PartialEq, Default, Serialize)]
 pub struct Matrix {
-    /// Rows and columns.
+    /// The row and column labels.
     pub names: Vec<String>,
-    /// Gets: `reads[coordinator][replica]`; `None`: nothing was answered.
+    /// Gets, as `reads[coordinator][replica]`; `None` if there were no responses.
     pub reads: Vec<Vec<Option<Cell>>>,
     /// Puts, likewise.
     pub writes: Vec<Vec<Option<Cell>>>,
 }
 
-/// What one replica answered to one coordinator.
+/// The responses of one replica to one coordinator.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Cell {
-    /// Answers a second.
     pub answers_per_s: f64,
-    /// Of the coordinator's quorums, the share that these answers made.
+    /// The share of the coordinator's quorums that this replica completed.
     pub decides_share: f64,
-    /// Median, microseconds.
     pub p50_us: Option<u64>,
-    /// The 99th percentile, microseconds.
     pub p99_us: Option<u64>,
-    /// The round trip between their zones, microseconds; zero within a zone.
+    /// The round-trip time between their zones; zero within a zone.
     pub distance_us: Option<u64>,
 }
 
 impl Matrix {
-    /// Of a moment.
     pub fn of(scene: &Scene<'_>, topology: &Topology) -> Self {
         let nodes = Nodes::named(scene);
         let of_kind = |kind| {

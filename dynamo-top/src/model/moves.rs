@@ -10,25 +10,24 @@ use crate::model::latency::share;
 use crate::model::scene::{Scene, per_second};
 use crate::state::event_log::changes;
 
-/// Changes of the ring.
+/// The data of the moves pane.
 #[derive(Debug, Clone, PartialEq, Default, Serialize)]
 pub struct Moves {
-    /// What waits to be committed, in order.
+    /// Uncommitted changes, in order.
     pub staged: Vec<String>,
-    /// Operations, the newest first.
+    /// Newest first.
     pub operations: Vec<OperationRow>,
-    /// What each node takes in or gives up at the moment shown, as far as it says.
+    /// The inbound and outbound transfers that nodes listed at the displayed time.
     pub transfers: Vec<TransferRow>,
-    /// How many transfers there are in all.
+    /// The number of transfers, including unlisted ones.
     pub transfers_total: u64,
-    /// Bytes taken in a second, of all nodes.
+    /// The inbound transfer rate, summed over all nodes.
     pub bytes_per_s: Option<f64>,
-    /// Bytes a second that each node may take in; `None`: no limit.
+    /// The inbound rate limit per node; `None` if unlimited.
     pub limit_bytes_per_s: Option<u64>,
-    /// How much of the time the stores that take anything in give to transfers, in percent: the least and the
-    /// most, as far as it is known.
+    /// The minimum and maximum share of store time that receiving nodes allow for transfers, if known.
     pub background_percent: Option<(u8, u8)>,
-    /// Partitions that may be on the move at once; `None`: what was declared then is not known.
+    /// The limit on concurrently moving partitions; `None` if the metadata for this time is unknown.
     pub partitions_at_once: Option<u32>,
     /// Whether transfers are paused.
     pub is_paused: bool,
@@ -36,64 +35,61 @@ pub struct Moves {
     pub background: Vec<Activity>,
 }
 
-/// An operation.
+/// A committed ring change.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct OperationRow {
-    /// Its name.
     pub id: String,
-    /// What it does.
+    /// A description of the changes.
     pub what: String,
-    /// Who committed it.
+    /// The administrator who committed it.
     pub author: String,
     /// `running`, `cancelling`, `done`, `cancelled`.
     pub state: &'static str,
-    /// Whether nothing more will happen.
+    /// Whether it is done or cancelled.
     pub is_over: bool,
-    /// When it began, Unix milliseconds.
+    /// Unix time.
     pub started_ms: u64,
-    /// When it ended, Unix milliseconds.
+    /// Unix time.
     pub ended_ms: Option<u64>,
-    /// Partitions that are to move.
+    /// The number of partitions to move.
     pub partitions: u32,
-    /// Of these: new owners are being filled.
+    /// Partitions being streamed to their new owners.
     pub joint: u32,
-    /// Of these: new owners answer.
+    /// Partitions served by their new owners.
     pub handed_over: u32,
-    /// Of these: done with.
+    /// Partitions that have finished moving.
     pub settled: u32,
-    /// The share that is done, a fraction of one.
+    /// Progress, from 0 to 1.
     pub done_share: f64,
-    /// How long it will take yet at the speed so far, milliseconds; `None`: not known.
+    /// The estimated time remaining at the rate so far, if known.
     pub left_ms: Option<u64>,
-    /// Why it does not move on.
+    /// The reason, if it is stalled.
     pub stalled: Option<String>,
 }
 
 /// A transfer of one partition.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct TransferRow {
-    /// Which partition.
     pub partition: u32,
-    /// Who is read from.
+    /// The sending node.
     pub source: Option<String>,
-    /// Who takes it in.
+    /// The receiving node.
     pub target: String,
     /// `queued`, `fencing`, `filling`...
     pub stage: &'static str,
-    /// Why it stalls.
+    /// The reason, if it is stalled.
     pub reason: Option<String>,
     /// Records so far.
     pub records: u64,
     /// Bytes so far.
     pub bytes: u64,
-    /// Bytes that there are, estimated.
+    /// The estimated total.
     pub bytes_expected: u64,
-    /// For how long it has been in this stage, milliseconds.
+    /// The time spent in the current stage.
     pub stage_ms: u64,
 }
 
 impl Moves {
-    /// Of a moment.
     pub fn of(scene: &Scene<'_>) -> Self {
         let view = scene.cluster.as_deref();
         let states = || scene.moment.samples.values().filter_map(|sample| sample.state.as_ref());
@@ -133,7 +129,7 @@ impl Moves {
         }
     }
 
-    /// The operation that is under way.
+    /// The operation in progress.
     pub fn running(&self) -> Option<&OperationRow> {
         self.operations.iter().find(|operation| !operation.is_over)
     }
@@ -143,7 +139,7 @@ fn replicas_in_words(change: ReplicasChange) -> String {
     format!("replication factor {} to {}", change.from, change.to)
 }
 
-/// What it is now: a moment that has passed is not known.
+/// Available only in the live view, because node status has no history.
 fn background_percent(scene: &Scene<'_>) -> Option<(u8, u8)> {
     let statuses = scene.app.state.sources.values().filter_map(|source| scene.status(source));
     let takes_in = |node| {
@@ -158,7 +154,7 @@ fn background_percent(scene: &Scene<'_>) -> Option<(u8, u8)> {
 }
 
 impl OperationRow {
-    /// At a moment, Unix milliseconds.
+    /// The operation's progress as of Unix time `at_ms`.
     fn of(
         operation: &Operation,
         replicas: Option<ReplicasChange>,

@@ -10,7 +10,6 @@ use crate::model::scene::Scene;
 /// One node. Without a report, only what its telemetry samples hold is known.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct NodeDetail {
-    /// Its name.
     pub name: String,
     /// When it reported, in Unix milliseconds.
     pub at_ms: Option<u64>,
@@ -52,7 +51,6 @@ pub struct PortRow {
 /// The link to one peer.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct PeerRow {
-    /// The peer.
     pub name: String,
     /// `ok`, `lossy`, `mtu-black-hole` or `unreachable`.
     pub state: &'static str,

@@ -17,97 +17,91 @@ use crate::state::clock::Mode;
 use crate::state::node::NodeState;
 use crate::stats::freshness::Freshness;
 
-/// Every node.
+/// The data of the nodes pane.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Nodes {
-    /// Each, in the order that is asked for.
+    /// Sorted by name.
     pub rows: Vec<NodeRow>,
-    /// The most answers of a replica over the average of all that are live.
+    /// The highest response rate of a live replica, divided by the mean.
     pub skew: Option<f64>,
-    /// How each node sees each, in the order of `rows`; `None`: it does not say.
+    /// Each node's view of its peers' liveness, indexed like `rows`; `None` if not reported.
     pub seen: Vec<Vec<Option<Liveness>>>,
 }
 
-/// One node. Shares are fractions of one.
+/// One node. Shares range from 0 to 1.
 #[derive(Debug, Clone, PartialEq, Default, Serialize)]
 pub struct NodeRow {
-    /// Its name, or its address where no name is known.
+    /// Falls back to the address if the name is unknown.
     pub name: String,
-    /// Its id, as text.
     pub id: Option<String>,
-    /// Where it is asked.
+    /// The polled address.
     pub address: String,
     /// Its failure zone.
     pub zone: Option<String>,
-    /// How old its numbers are; down also if [`NodeRow::is_cut_off`].
+    /// How recent its samples are. A node that [is cut off](NodeRow::is_cut_off) also counts as down.
     pub freshness: Option<Freshness>,
-    /// Whether it answers here, and no other member hears it.
+    /// Whether it responds to dynamo-top but no other member can reach it.
     pub is_cut_off: bool,
-    /// For how long it has been silent, milliseconds.
+    /// The time since its last sample, unless it is live.
     pub silent_ms: Option<u64>,
-    /// Why the newest poll brought nothing.
+    /// The error of the last poll.
     pub trouble: Option<String>,
-    /// Two letters: U(p), S(tale), D(own); then N(ormal), J(oining), L(eaving), X (given up), C(omparing),
-    /// W(aiting).
+    /// Two letters: U(p), S(tale) or D(own), then N(ormal), J(oining), L(eaving), X (lost or left), C(atching
+    /// up) or W(aiting).
     pub state: String,
-    /// Of all partitions, how many it holds a replica of.
+    /// The share of partitions that it replicates.
     pub owned_share: Option<f64>,
-    /// The same by the answers that it gives: more than it owns, where it is asked more than others.
+    /// Its share of replica responses, on the scale of `owned_share`. A higher value means above-average
+    /// load.
     pub load_share: Option<f64>,
-    /// Of all partitions, how many its weight gives it.
+    /// The share of partitions that its weight entitles it to.
     pub target_share: Option<f64>,
-    /// Partitions that it holds a replica of.
     pub partitions_owned: Option<u32>,
-    /// Of these, partitions that were compared since it started.
+    /// Owned partitions that anti-entropy has checked since the node started.
     pub partitions_compared: Option<u32>,
     /// Records, tombstones included.
     pub records: Option<u64>,
-    /// Bytes of these.
+    /// The size of those records.
     pub stored_bytes: Option<u64>,
-    /// Bytes on its disk.
     pub disk_used_bytes: Option<u64>,
-    /// Bytes free on its disk.
     pub disk_free_bytes: Option<u64>,
-    /// Memory of its process.
+    /// Resident memory.
     pub resident_bytes: Option<u64>,
-    /// Operations a second that it coordinates.
+    /// Requests that it coordinates.
     pub ops_per_s: Option<f64>,
-    /// Gets a second that it coordinates.
+    /// Gets that it coordinates.
     pub gets_per_s: Option<f64>,
-    /// Puts and deletes a second that it coordinates.
+    /// Puts and deletes that it coordinates.
     pub puts_per_s: Option<f64>,
-    /// Requests a second that failed, were rejected or have an unknown outcome.
+    /// Requests that failed, were rejected or have an unknown outcome.
     pub failures_per_s: Option<f64>,
-    /// The 99th percentile of the gets that it coordinates, microseconds.
+    /// Covers the gets that it coordinates.
     pub read_p99_us: Option<u64>,
-    /// The 99th percentile of the puts that it coordinates, microseconds.
+    /// Covers the puts that it coordinates.
     pub write_p99_us: Option<u64>,
-    /// Of all quorums, how many its answer made.
+    /// The share of all quorums that its response completed.
     pub decides_share: Option<f64>,
-    /// Hints that it keeps for others.
+    /// Hints that it holds for other nodes.
     pub hints: Option<u64>,
-    /// Hints that others keep for it.
+    /// Hints that other nodes hold for it.
     pub hinted: Option<u64>,
     /// Keys that have siblings.
     pub conflicts: Option<u64>,
-    /// How late it notices the end of a second, microseconds: it wants for a processor.
+    /// The delay of its sampling timer, which indicates CPU starvation.
     pub late_us: Option<u64>,
     /// The version of the cluster metadata that it has.
     pub state_version: Option<u64>,
-    /// For how long it has been running, milliseconds.
     pub uptime_ms: Option<u64>,
-    /// The version of its program.
+    /// Its software version.
     pub program: Option<String>,
-    /// Operations a second in the baseline.
     pub baseline_ops_per_s: Option<f64>,
-    /// The 99th percentile of its puts in the baseline, microseconds.
     pub baseline_write_p99_us: Option<u64>,
-    /// Operations a second, column by column of the axis; `None`: a gap.
+    /// Requests per second in each axis column; `None` for a gap.
     #[serde(skip)]
     pub series: Vec<Option<f64>>,
 }
 
-/// What all replicas did at a moment, by node.
+/// Response rates, completed quorums and pending hints by replica.
 #[derive(Debug, Default)]
 struct Work {
     answers: BTreeMap<NodeId, f64>,
@@ -116,7 +110,6 @@ struct Work {
 }
 
 impl Nodes {
-    /// Of a moment, by name.
     pub fn of(scene: &Scene<'_>) -> Self {
         let work = Work::of(scene);
         let mut rows: Vec<(Option<NodeId>, NodeRow)> = scene
@@ -130,7 +123,7 @@ impl Nodes {
         Self { rows: rows.into_iter().map(|(_, row)| row).collect(), skew: work.skew(scene), seen }
     }
 
-    /// The ids and names of those that have an id, in the order of the rows.
+    /// The ids and names of all identified nodes, in row order.
     pub fn named(scene: &Scene<'_>) -> Vec<(NodeId, String)> {
         let nodes = scene.nodes.iter();
         let mut named: Vec<(NodeId, String)> =
@@ -158,7 +151,7 @@ impl Work {
         work
     }
 
-    /// The most answers of a member over the average, of all that are live: who is down answers nothing.
+    /// The highest response rate divided by the mean. Only live members count, since others serve nothing.
     fn skew(&self, scene: &Scene<'_>) -> Option<f64> {
         let members = scene.members().filter(|node| scene.is_live(*node));
         let answers: Vec<f64> = members.map(|node| self.answers.get(&node).copied().unwrap_or(0.0)).collect();
@@ -180,7 +173,7 @@ impl Work {
 }
 
 impl NodeRow {
-    /// What `dynamo-ctl` tells more of it with. Who has not answered yet has no name that could be asked for.
+    /// The `dynamo-ctl` arguments that show details. A node that has never responded has no name to look up.
     pub fn command(&self) -> String {
         self.id.as_ref().map_or_else(|| "profile show".to_owned(), |_| format!("node show {}", self.name))
     }
@@ -202,7 +195,7 @@ impl NodeRow {
             id: source.node.map(|node| node.to_string()),
             address: address.to_string(),
             zone: zone(scene, source, view),
-            // Nobody has answered or failed to: it was only just asked.
+            // Unknown until the first poll succeeds or fails.
             freshness: (age_ms.is_some() || is_known_silent(scene, source)).then_some(shown),
             is_cut_off,
             silent_ms: age_ms.filter(|_| freshness != Freshness::Live),
@@ -287,7 +280,7 @@ impl NodeRow {
     }
 }
 
-/// Whether a node that was never heard by then is silent for a reason.
+/// Whether a node without samples is known to be down, rather than not yet polled.
 fn is_known_silent(scene: &Scene<'_>, source: &NodeState) -> bool {
     let is_seen_down = source.node.is_some_and(|node| scene.is_seen_down(node));
     is_seen_down || (source.trouble.is_some() && scene.app.clock.mode() == Mode::Live)
@@ -319,7 +312,8 @@ fn state(row: &NodeRow, view: Option<&NodeView>, sample: Option<&Sample>, source
     [first, second].iter().collect()
 }
 
-/// How one node sees each of these; who did not speak says nothing. Whom a node does not note is up.
+/// The liveness of each of `ids` according to `observer`; all `None` unless the observer is live. Peers that
+/// its sample omits are up.
 fn sees(scene: &Scene<'_>, observer: Option<NodeId>, ids: &[Option<NodeId>]) -> Vec<Option<Liveness>> {
     let state = observer
         .filter(|node| scene.is_live(*node))

@@ -14,57 +14,53 @@ use shared::wire::telemetry::{self, RANGES, range_of};
 
 use crate::model::scene::{Scene, per_second};
 
-/// How many keys are shown at most.
+/// The number of hot keys shown.
 const KEYS_MAX: usize = 20;
 
-/// The ring.
+/// The data of the ring pane.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Ring {
-    /// Every range, clockwise; empty until a node was heard.
+    /// All ranges in token order. Their load is unknown until a node responds.
     pub ranges: Vec<RangeCell>,
-    /// Operations a second of a range, on average.
+    /// The mean request rate per range.
     pub mean_per_s: Option<f64>,
-    /// The range that is asked for far more often than the others, where there is one.
+    /// The range with far more load than the others, if any.
     pub hottest: Option<HotRange>,
-    /// The keys that are asked for most, the hottest first.
+    /// The most requested keys, hottest first.
     pub keys: Vec<HotKey>,
     /// How many partitions have fewer live owners than a quorum needs.
     pub partitions_without_quorum: usize,
-    /// How many have just as many, and not all.
+    /// How many partitions have lost an owner and have exactly a quorum left.
     pub partitions_short_of_owners: usize,
-    /// Whether it is known who owned what then; if not, owners are those of now.
+    /// Whether ownership at the displayed time is known. If not, current owners are shown.
     pub is_known: bool,
 }
 
-/// One range of the ring. There may be several partitions in it; what is told of it is told of the worst of
-/// them.
+/// One token range. If it spans several partitions, owners and status are those of the least healthy.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct RangeCell {
-    /// Operations a second, wherever they were coordinated; `None`: not known (yet).
+    /// Requests across all coordinators; `None` if unknown.
     pub ops_per_s: Option<f64>,
-    /// Of these, puts and deletes.
+    /// Puts and deletes.
     pub puts_per_s: Option<f64>,
-    /// Bytes of values a second, read and written.
+    /// Value bytes read and written.
     pub bytes_per_s: Option<f64>,
-    /// Bytes stored of it on one replica; `None`: not known.
+    /// The size on one replica, if known.
     pub stored_bytes: Option<u64>,
-    /// Operations a second in the baseline.
+    /// The request rate in the baseline.
     pub baseline_per_s: Option<f64>,
-    /// Owners of its partition, in order; for the screen told only of the hottest range and of that under the
-    /// cursor.
+    /// In preference order. Interactive mode fills this only for the hottest and the selected range.
     pub owners: Vec<String>,
-    /// What is to be seen on it.
     pub mark: Option<Mark>,
 }
 
-/// What a range is marked with; the worst first.
+/// The status marker of a range, most severe first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Mark {
     /// Fewer owners are live than a quorum needs.
     NoQuorum,
-    /// Exactly as many owners are live as a quorum needs, and not all: one more lost, and requests fail or go
-    /// to fallbacks.
+    /// An owner is down and exactly a quorum remains. After another failure, requests fail or use fallbacks.
     ShortQuorum,
     /// It is moving to other owners.
     Transfer,
@@ -75,34 +71,30 @@ pub enum Mark {
 /// The hottest range.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct HotRange {
-    /// Which.
     pub range: u8,
-    /// How many times the median of those that have any it has.
+    /// Its load as a multiple of the median of non-idle ranges.
     pub times_median: f64,
-    /// Operations a second.
     pub ops_per_s: f64,
-    /// Its owners, in order.
+    /// In preference order.
     pub owners: Vec<String>,
 }
 
-/// A key that is asked for often.
+/// A frequently requested key.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct HotKey {
     /// The name of its bucket, or its id.
     pub bucket: String,
-    /// Its first bytes, as text; what is no text is escaped.
+    /// A prefix of the key, with unprintable characters escaped.
     pub key: String,
-    /// Its range.
     pub range: u8,
-    /// Operations a second.
     pub ops_per_s: f64,
-    /// Of these, puts and deletes.
+    /// Puts and deletes.
     pub puts_per_s: f64,
-    /// Bytes of values a second.
+    /// Value bytes read and written.
     pub bytes_per_s: f64,
-    /// Its owners, in order.
+    /// In preference order.
     pub owners: Vec<String>,
-    /// What `dynamo-ctl` tells more of it with. It can be pasted, whatever somebody has put into the key.
+    /// The `dynamo-ctl` arguments that show details. Safe to paste into a shell for any key.
     pub command: String,
 }
 
@@ -115,7 +107,6 @@ struct Load {
 }
 
 impl Ring {
-    /// Of a moment.
     pub fn of(scene: &Scene<'_>) -> Self {
         let loads = loads(scene);
         let is_heard = scene.live().next().is_some();
@@ -188,7 +179,7 @@ fn loads(scene: &Scene<'_>) -> Vec<Load> {
     loads
 }
 
-/// The partitions that lie in a range, or in which it lies.
+/// The partitions that overlap a range.
 fn partitions(map: &ClusterMap, range: u8) -> impl Iterator<Item = PartitionId> {
     let (count, range) = (map.partitions.count(), u32::from(range));
     let first = range * count / 256;
@@ -196,7 +187,7 @@ fn partitions(map: &ClusterMap, range: u8) -> impl Iterator<Item = PartitionId> 
     (first..end).map(PartitionId)
 }
 
-/// The partition of a range on which the worst is to be seen.
+/// The partition in a range with the most severe mark.
 fn worst(scene: &Scene<'_>, marks: &[Option<Mark>], range: u8) -> Option<PartitionId> {
     let mark = |partition: &PartitionId| mark_of(marks, *partition);
     let map = scene.app.state.map.as_ref()?;
@@ -207,7 +198,7 @@ fn mark_of(marks: &[Option<Mark>], partition: PartitionId) -> Option<Mark> {
     marks.get(partition.0 as usize).copied().flatten()
 }
 
-/// What is to be seen on each partition. Nothing is, where owners are not known or nobody was heard.
+/// The mark of each partition. Empty if ownership is unknown or no node has responded.
 fn marks(scene: &Scene<'_>) -> Vec<Option<Mark>> {
     let is_known = scene.is_ring_known() && !scene.moment.ages_ms.is_empty();
     let Some(map) = scene.app.state.map.as_ref().filter(|_| is_known) else { return Vec::new() };
@@ -236,11 +227,11 @@ fn is_moving(scene: &Scene<'_>, partition: PartitionId) -> bool {
     view.is_some_and(|view| view.phase != Phase::Old)
 }
 
-/// The range that is asked for far more often than the others, as `dynamo-ctl doctor` judges that.
+/// The hot range, if any, by the same criteria as `dynamo-ctl doctor`.
 #[expect(clippy::cast_precision_loss, reason = "thresholds are small numbers")]
 fn hottest(ranges: &[RangeCell], thresholds: &Criteria) -> Option<HotRange> {
     let busy = || ranges.iter().filter_map(|range| range.ops_per_s).filter(|ops_per_s| *ops_per_s > 0.0);
-    // One busy range of very few says nothing: everybody asks for a few keys only.
+    // With few active ranges the workload has few keys, so an outlier is not meaningful.
     if (busy().count() as u64) < thresholds.hot_ranges_least {
         return None;
     }
@@ -254,14 +245,14 @@ fn hottest(ranges: &[RangeCell], thresholds: &Criteria) -> Option<HotRange> {
     is_hot.then(|| HotRange { range, times_median, ops_per_s, owners: cell.owners.clone() })
 }
 
-/// The load in the middle of those that are any; zero: there is none.
+/// The median of the non-zero loads, or zero if there are none.
 pub fn median(loads: impl Iterator<Item = f64>) -> f64 {
     let mut loads: Vec<f64> = loads.filter(|load| *load > 0.0).collect();
     loads.sort_by(f64::total_cmp);
     loads.get(loads.len() / 2).copied().unwrap_or(0.0)
 }
 
-/// The hottest keys of all coordinators, each once.
+/// The hottest keys, merged across coordinators.
 fn keys(scene: &Scene<'_>) -> Vec<HotKey> {
     let mut keys: BTreeMap<_, telemetry::HotKey> = BTreeMap::new();
     for key in scene.live().flat_map(|sample| &sample.hottest) {
@@ -295,9 +286,9 @@ fn shown(scene: &Scene<'_>, key: &telemetry::HotKey) -> HotKey {
     }
 }
 
-/// What a shell or a terminal could take for something else than a key is written in hexadecimal digits.
+/// Builds the command for a key, hex-encoding it if a shell or terminal could misinterpret it.
 fn command(bucket: Option<&Bucket>, key: &telemetry::HotKey) -> String {
-    // Of a long key only the beginning is known.
+    // Telemetry truncates long keys.
     let is_whole = u32::try_from(key.key.len()).is_ok_and(|bytes| bytes == key.key_bytes);
     let Some(bucket) = bucket.filter(|_| is_whole) else { return "ring show".to_owned() };
     let written = match std::str::from_utf8(&key.key) {

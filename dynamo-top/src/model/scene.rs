@@ -24,30 +24,29 @@ use crate::state::reports::Rates;
 use crate::stats::freshness::Freshness;
 use crate::tui::pane::Pane;
 
-/// One moment.
+/// The state as of the displayed time.
 #[derive(Debug)]
 pub struct Scene<'a> {
-    /// The application state.
     pub app: &'a App,
-    /// The only pane that is drawn of it; `None`: all are wanted.
+    /// The only pane to compute; `None` for all.
     pub pane: Option<Pane>,
-    /// When, Unix milliseconds.
+    /// The displayed Unix time.
     pub at_ms: u64,
-    /// What was known of it.
+    /// The nodes' samples at that time.
     pub moment: Moment,
-    /// The range of time that leads up to it.
+    /// The time range that ends there.
     pub axis: Axis,
-    /// What was counted in each column; `None`: a gap.
+    /// The statistics of each axis column; `None` for a gap.
     pub columns: Vec<Option<Column<'a>>>,
-    /// Acknowledgements in all of them, of reads and of writes.
+    /// Acknowledgements over the whole axis, for reads and writes.
     pub acks: [Acks; 2],
-    /// Members, plans and operations as they were then; `None`: not known.
+    /// Members, plans and operations, if known for this time.
     pub cluster: Option<Cow<'a, ClusterView>>,
-    /// The ring as it was then; `None`: not known.
+    /// The ring, if known for this time.
     pub ring: Option<Cow<'a, RingView>>,
-    /// Whoever there was then, with the address.
+    /// The nodes that existed at this time.
     pub nodes: Vec<(SocketAddr, &'a NodeState)>,
-    /// In which ranges keys had siblings then.
+    /// The ranges that had keys with siblings.
     pub siblings: BTreeSet<u8>,
     /// Reports that arrived up to this time belong to the moment.
     pub reported_ms: u64,
@@ -58,7 +57,7 @@ pub struct Scene<'a> {
 }
 
 impl<'a> Scene<'a> {
-    /// The moment that the clock shows, with so many columns of time, for one pane or for all.
+    /// Builds the scene for the displayed time with `columns` columns of history, for one pane or all.
     pub fn of(app: &'a App, columns: usize, pane: Option<Pane>) -> Self {
         let at_ms = app.clock.at_ms();
         let moment = match app.clock.mode() {
@@ -66,8 +65,7 @@ impl<'a> Scene<'a> {
             Mode::Frozen => app.state.past(at_ms),
         };
         let step_ms = app.clock.step_ms();
-        // Columns lie on multiples of their length, so that they do not change their contents while time goes
-        // on.
+        // Align columns to multiples of the step, so that their contents stay fixed as time advances.
         let to_ms = at_ms.div_ceil(step_ms) * step_ms;
         let mut axis = Axis::ending(to_ms, step_ms, columns);
         axis.begin_at(app.state.history.first_ms());
@@ -101,12 +99,12 @@ impl<'a> Scene<'a> {
         }
     }
 
-    /// Whether everything is wanted, and not only what one pane draws.
+    /// Whether the data of all panes is needed.
     pub fn is_whole(&self) -> bool {
         self.pane.is_none()
     }
 
-    /// Whether a pane is wanted.
+    /// Whether the data of `pane` is needed.
     pub fn shows(&self, pane: Pane) -> bool {
         self.pane.is_none_or(|only| only == pane)
     }
@@ -121,7 +119,7 @@ impl<'a> Scene<'a> {
         nodes.iter().map(|node| self.name(*node)).collect()
     }
 
-    /// Whoever held or was to hold a part of the ring then.
+    /// The nodes that owned partitions or were joining.
     pub fn members(&self) -> impl Iterator<Item = NodeId> {
         let view = self.cluster.as_deref();
         let waits = move |node: &NodeId| {
@@ -131,7 +129,7 @@ impl<'a> Scene<'a> {
         self.nodes.iter().filter_map(|(_, source)| source.node).filter(move |node| !waits(node))
     }
 
-    /// How fresh what is known of a node was then.
+    /// How recent a node's samples were.
     pub fn freshness(&self, node: NodeId) -> Freshness {
         Freshness::of_age(self.moment.ages_ms.get(&node).copied())
     }
@@ -139,7 +137,7 @@ impl<'a> Scene<'a> {
     /// The findings at that time; `None`: no checks ran.
     pub fn verdict(&self) -> Option<&'a [Diagnosis]> {
         match self.app.clock.mode() {
-            // A second is heard of in the one after it.
+            // A sample arrives in the second after the one that it covers.
             Mode::Frozen if self.at_ms < self.app.state.newest_ms => {
                 self.app.diagnostics.at(self.at_ms + 1_000)
             }
@@ -147,13 +145,13 @@ impl<'a> Scene<'a> {
         }
     }
 
-    /// Whether the banner calls a node down, however young its last numbers are.
+    /// Whether a finding reports the node down, however recent its last sample is.
     pub fn is_judged_down(&self, node: NodeId) -> bool {
         let mut findings = self.verdict().unwrap_or_default().iter().flat_map(Diagnosis::with_parts);
         findings.any(|finding| finding.calls_down(&self.name(node)))
     }
 
-    /// Whether a node responds here, but the banner calls its zone cut off from the others.
+    /// Whether the node responds to dynamo-top, but a finding reports its zone as isolated.
     fn is_judged_isolated(&self, node: NodeId) -> bool {
         let findings = self.verdict().unwrap_or_default().iter();
         let isolated = findings.filter(|finding| finding.code == Check::ZoneIsolated && !finding.is_past());
@@ -166,14 +164,14 @@ impl<'a> Scene<'a> {
         self.replication.as_ref()?.operations.get(&operation).copied()
     }
 
-    /// Whether somebody who was heard then saw the node down.
+    /// Whether any peer reported the node down.
     pub fn is_seen_down(&self, node: NodeId) -> bool {
         let states = self.moment.samples.values().filter_map(|sample| sample.state.as_ref());
         let mut noted = states.flat_map(|state| &state.noted);
         noted.any(|other| other.node == node && other.liveness == Liveness::Down)
     }
 
-    /// The owners of a partition then; where that is not known, now.
+    /// The owners of a partition at the displayed time, falling back to the current owners.
     pub fn owners(&self, partition: PartitionId) -> &[NodeId] {
         let place = partition.0 as usize;
         let ring = self.ring.as_ref().filter(|_| self.app.clock.mode() == Mode::Frozen);
@@ -183,7 +181,7 @@ impl<'a> Scene<'a> {
         then.or_else(|| map.map(|map| map.owners(partition))).unwrap_or_default()
     }
 
-    /// What a node says of itself, where now is shown: of the past only its samples are kept.
+    /// A node's status, in the live view only. History holds only samples.
     pub fn status<'b>(&self, source: &'b NodeState) -> Option<&'b NodeStatus> {
         source.status.as_deref().filter(|_| self.app.clock.mode() == Mode::Live)
     }
@@ -193,7 +191,7 @@ impl<'a> Scene<'a> {
         self.app.state.background.at(self.reported_ms)
     }
 
-    /// Whether it is known who owned what then: it was told then, or has not changed since.
+    /// Whether ownership at the displayed time is known: the ring was recorded or has not changed since.
     pub fn is_ring_known(&self) -> bool {
         let now = self.app.state.cluster.as_ref().map(|view| view.ring_version);
         let states = self.moment.samples.values().filter_map(|sample| sample.state.as_ref());
@@ -202,18 +200,18 @@ impl<'a> Scene<'a> {
         self.app.clock.mode() == Mode::Live || self.ring.is_some() || is_same
     }
 
-    /// Whether a node was heard then.
+    /// Whether the node had a recent sample.
     pub fn is_live(&self, node: NodeId) -> bool {
         self.freshness(node) == Freshness::Live
     }
 
-    /// What those measured that were heard then: what others did last is over.
+    /// The samples of live nodes. Those of other nodes are out of date.
     pub fn live(&self) -> impl Iterator<Item = &Sample> {
         let samples = self.moment.samples.iter().filter(|(node, _)| self.is_live(**node));
         samples.map(|(_, sample)| sample.as_ref())
     }
 
-    /// Whether a node was heard here then, and by no other member or zone.
+    /// Whether the node responded to dynamo-top but was unreachable from all other members or zones.
     pub fn is_cut_off(&self, node: NodeId) -> bool {
         let others = self.moment.samples.iter().filter(|(other, _)| **other != node && self.is_live(**other));
         let states = others.filter_map(|(_, sample)| sample.state.as_ref()).filter(|state| state.others > 0);
@@ -224,8 +222,8 @@ impl<'a> Scene<'a> {
         self.is_live(node) && (is_cut_off(seen) || self.is_judged_isolated(node))
     }
 
-    /// Whether a node did its part then: it was heard, or whoever was heard saw it up. Who does not answer
-    /// here may answer others.
+    /// Whether the node was serving requests: it was live and not cut off, or all live nodes reported it up.
+    /// A node that dynamo-top cannot reach may still be reachable by its peers.
     pub fn serves(&self, node: NodeId) -> bool {
         let mut states = self.live().filter_map(|sample| sample.state.as_ref()).peekable();
         let is_missed = |state: &StateSample| {
@@ -234,7 +232,7 @@ impl<'a> Scene<'a> {
         (self.is_live(node) && !self.is_cut_off(node)) || (states.peek().is_some() && !states.any(is_missed))
     }
 
-    /// What a node stores, range by range: nodes say so only every ten seconds.
+    /// A node's stored bytes by range. Falls back to the latest values, since they are sent only every 10 s.
     pub fn stored<'b>(&'b self, node: NodeId, sample: &'b Sample) -> &'b [StoredRange] {
         if !sample.stored.is_empty() {
             return &sample.stored;
@@ -244,14 +242,14 @@ impl<'a> Scene<'a> {
     }
 }
 
-/// When everything of the moment that the clock shows was heard: the samples of a second are in the next one,
-/// and with them the rest.
+/// The time by which all data for the displayed time had arrived. Samples and the responses polled with them
+/// arrive in the following second.
 fn heard_ms(app: &App) -> u64 {
     app.clock.at_ms().saturating_add(1_000)
 }
 
-/// Whoever there was at a moment. Where the cluster did not say so yet, these are the nodes of now, and of
-/// those that have left whoever was heard by then.
+/// The nodes that existed at the displayed time. Without a cluster view for that time, these are the current
+/// nodes plus departed nodes that had samples by then.
 fn nodes<'a>(app: &'a App, view: Option<&ClusterView>, moment: &Moment) -> Vec<(SocketAddr, &'a NodeState)> {
     let now = app.state.sources.iter().map(|(address, source)| (*address, source));
     if app.clock.mode() == Mode::Live {
@@ -272,8 +270,8 @@ fn nodes<'a>(app: &'a App, view: Option<&ClusterView>, moment: &Moment) -> Vec<(
     now.filter(|(_, source)| was_there(source, true)).chain(departed).collect()
 }
 
-/// In which ranges keys had siblings at a moment: nodes say seldom in which, and every second whether there
-/// are any.
+/// The ranges that had keys with siblings. The list of ranges is refreshed rarely, so it is checked against
+/// the conflict count in each sample.
 fn siblings(app: &App, moment: &Moment) -> BTreeSet<u8> {
     let has_any = |node: NodeId| {
         let state = moment.samples.get(&node).and_then(|sample| sample.state.as_ref());
@@ -287,7 +285,7 @@ fn siblings(app: &App, moment: &Moment) -> BTreeSet<u8> {
     had_any.then(|| app.state.siblings.at(heard_ms(app))).flatten().unwrap_or_default()
 }
 
-/// What the cluster said of itself at the moment that the clock shows.
+/// The cluster and ring views at the displayed time.
 fn metadata(app: &App) -> (Option<Cow<'_, ClusterView>>, Option<Cow<'_, RingView>>) {
     let state = &app.state;
     if app.clock.mode() == Mode::Live {
@@ -297,7 +295,6 @@ fn metadata(app: &App) -> (Option<Cow<'_, ClusterView>>, Option<Cow<'_, RingView
     (state.clusters.at(heard_ms).map(Cow::Owned), state.rings.at(heard_ms).map(Cow::Owned))
 }
 
-/// So many in so many seconds.
 #[expect(clippy::cast_precision_loss, reason = "rates are shown with two or three digits")]
 pub fn per_second(count: u64, seconds: u32) -> f64 {
     count as f64 / f64::from(seconds.max(1))

@@ -39,7 +39,6 @@ pub struct SlowRow {
     pub protocol: &'static str,
     /// `get`, `put`, `delete`, `update` or `scan`.
     pub operation: String,
-    /// Its bucket.
     pub bucket: Option<String>,
     /// The start of its key, escaped; `None` for a scan, or if this role may not see keys.
     pub key: Option<String>,

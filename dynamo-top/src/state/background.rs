@@ -19,7 +19,7 @@ pub struct Background {
 }
 
 impl Background {
-    /// Ingests an answer. A node that is silent, or no longer polled, has no work.
+    /// Ingests a response. Drops the work of nodes that are unreachable or have left the polled set.
     pub fn ingest(&mut self, response: &Response, is_polled: impl Fn(&SocketAddr) -> bool) {
         if !response.reports.iter().any(|report| matches!(report, Report::Background(_)))
             && !matches!(response.answer, Some(Err(_) | Ok(Seen::Status(_) | Seen::Whoami(_))))
@@ -39,7 +39,7 @@ impl Background {
         self.history.record(response.at_ms, &Activity::summarise(&statuses));
     }
 
-    /// What was running at a moment, in Unix milliseconds.
+    /// The activities that were running at a Unix time.
     pub fn at(&self, at_ms: u64) -> Vec<Activity> {
         self.history.at(at_ms).unwrap_or_default()
     }

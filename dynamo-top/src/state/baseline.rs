@@ -7,9 +7,9 @@ use crate::stats::op_kind::OpKind;
 /// Saved measurements.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Baseline {
-    /// When the window began, Unix milliseconds.
+    /// The start of the window, as Unix time.
     pub from_ms: u64,
-    /// When it ended.
+    /// The end of the window.
     pub end_ms: u64,
     pub(crate) reads: Percentiles,
     pub(crate) writes: Percentiles,
@@ -17,14 +17,13 @@ pub struct Baseline {
     pub(crate) nodes: BTreeMap<String, NodeBaseline>,
 }
 
-/// Median and the 99th percentile, microseconds.
+/// p50 and p99, in microseconds.
 type Percentiles = (Option<u64>, Option<u64>);
 
-/// Operations a second, and the 99th percentile of puts in microseconds.
+/// Requests per second, and write p99 in microseconds.
 type NodeBaseline = (Option<f64>, Option<u64>);
 
 impl Baseline {
-    /// Median and the 99th percentile, microseconds.
     pub fn percentiles_us(&self, kind: OpKind) -> Percentiles {
         match kind {
             OpKind::Reads => self.reads,
@@ -32,13 +31,12 @@ impl Baseline {
         }
     }
 
-    /// Operations a second of a range.
+    /// The request rate of a range.
     pub fn range_per_s(&self, range: u8) -> Option<f64> {
         self.ranges_per_s.get(usize::from(range)).copied().flatten()
     }
 
-    /// Operations a second of a node, and the 99th percentile of its puts in microseconds; `None`: it was not
-    /// there.
+    /// A node's measurements, or `None` if it did not exist when the baseline was taken.
     pub fn node(&self, name: &str) -> Option<NodeBaseline> {
         self.nodes.get(name).copied()
     }

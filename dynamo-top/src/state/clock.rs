@@ -3,23 +3,23 @@
 
 use serde::Serialize;
 
-/// How long a column of a time axis may be, in seconds: the steps of the zoom.
+/// The column duration at each zoom level, in seconds.
 pub const STEPS_S: [u64; 9] = [1, 2, 5, 10, 20, 30, 60, 120, 300];
 
-/// Whether time runs.
+/// Whether the display follows new data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Mode {
-    /// The newest is shown.
+    /// Shows the latest data.
     Live,
-    /// A moment stands.
+    /// Shows a fixed point in time.
     Frozen,
 }
 
-/// Which moment is shown.
+/// The displayed time and zoom level.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Clock {
-    /// The moment that stands, in Unix milliseconds; `None`: the newest.
+    /// Unix time; `None` while live.
     stands_at_ms: Option<u64>,
     oldest_ms: u64,
     newest_ms: u64,
@@ -33,43 +33,42 @@ impl Default for Clock {
 }
 
 impl Clock {
-    /// Takes note of a moment of which something is known, in Unix milliseconds.
+    /// Extends the range that has data to include this Unix time.
     pub fn note(&mut self, at_ms: u64) {
         self.oldest_ms = self.oldest_ms.min(at_ms);
         self.newest_ms = self.newest_ms.max(at_ms);
     }
 
-    /// Knows of no moment any more; columns stay as long as they are.
+    /// Resets everything except the zoom level.
     pub fn reset(&mut self) {
         *self = Self { zoom: self.zoom, ..Self::default() };
     }
 
-    /// The newest moment of which something is known.
+    /// The latest time that has data.
     pub fn newest_ms(&self) -> u64 {
         self.newest_ms
     }
 
-    /// The oldest moment of which something is known.
+    /// The earliest time that has data.
     pub fn oldest_ms(&self) -> u64 {
         self.oldest_ms
     }
 
-    /// Whether time runs.
     pub fn mode(&self) -> Mode {
         if self.stands_at_ms.is_some() { Mode::Frozen } else { Mode::Live }
     }
 
-    /// The moment shown.
+    /// The displayed time.
     pub fn at_ms(&self) -> u64 {
         self.stands_at_ms.unwrap_or(self.newest_ms)
     }
 
-    /// How long a column of a time axis is, in milliseconds.
+    /// The duration of an axis column.
     pub fn step_ms(&self) -> u64 {
         STEPS_S.get(self.zoom).map_or(1_000, |step| step * 1_000)
     }
 
-    /// Stands, or runs again.
+    /// Freezes or unfreezes the display.
     pub fn toggle(&mut self) {
         self.stands_at_ms = match self.stands_at_ms {
             None if self.newest_ms > 0 => Some(self.newest_ms),
@@ -77,13 +76,11 @@ impl Clock {
         };
     }
 
-    /// Shows the newest again.
     pub fn go_live(&mut self) {
         self.stands_at_ms = None;
     }
 
-    /// Goes so many columns back, or forward where it is negative. Who steps out at the new end is live
-    /// again.
+    /// Moves back by `columns`, or forward if negative. Reaching the latest data resumes live mode.
     pub fn rewind(&mut self, columns: i64) {
         let by_ms = columns.unsigned_abs().saturating_mul(self.step_ms());
         let at_ms = self.at_ms();
@@ -93,7 +90,7 @@ impl Clock {
         }
     }
 
-    /// Goes to a moment, or as near to it as anything is known.
+    /// Jumps to a time, clamped to the range that has data.
     pub fn jump(&mut self, to_ms: u64) {
         if self.newest_ms == 0 {
             return;
@@ -101,17 +98,16 @@ impl Clock {
         self.stands_at_ms = (to_ms < self.newest_ms).then(|| to_ms.max(self.oldest_ms));
     }
 
-    /// Goes to the oldest moment that is known.
     pub fn jump_to_oldest(&mut self) {
         self.jump(self.oldest_ms);
     }
 
-    /// Shows more time.
+    /// Lengthens the columns, to show more history.
     pub fn zoom_out(&mut self) {
         self.zoom = (self.zoom + 1).min(STEPS_S.len() - 1);
     }
 
-    /// Shows less time, more finely.
+    /// Shortens the columns, to show more detail.
     pub fn zoom_in(&mut self) {
         self.zoom = self.zoom.saturating_sub(1);
     }

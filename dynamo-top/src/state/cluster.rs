@@ -28,38 +28,37 @@ pub struct ClusterState {
     pub cluster: Option<Box<ClusterView>>,
     /// The newest view of the ring, partition by partition.
     pub ring: Option<Box<RingView>>,
-    /// What was declared before.
+    /// Past cluster views.
     pub clusters: Timeline<ClusterView>,
-    /// What the ring was before.
+    /// Past ring views.
     pub rings: Timeline<RingView>,
-    /// In which ranges keys had siblings before.
+    /// Past sets of ranges that had keys with siblings.
     pub siblings: Timeline<BTreeSet<u8>>,
-    /// Every node that is asked, or was heard.
+    /// The polled nodes.
     pub sources: BTreeMap<SocketAddr, NodeState>,
-    /// Who was asked once and is no member any more, with its address: the past has it.
+    /// Former members and their addresses, kept for rewinding.
     pub departed: BTreeMap<NodeId, (SocketAddr, NodeState)>,
     /// Rebuilds, hinted handoff, transfers and repairs.
     pub background: Background,
     /// Clients, buckets, resources and slow requests.
     pub reports: Reports,
-    /// What was measured.
+    /// Telemetry history.
     pub history: History,
-    /// What happened.
     pub event_log: EventLog,
-    /// When it is, Unix milliseconds.
+    /// The current Unix time.
     pub now_ms: u64,
-    /// The end of the newest slot that anything is known of, Unix milliseconds.
+    /// The end of the newest slot with data, as Unix time.
     pub newest_ms: u64,
 }
 
 impl ClusterState {
-    /// Nothing is known but whom to ask.
+    /// Creates an empty state with the seed addresses to poll.
     pub fn new(addresses: &[SocketAddr]) -> Self {
         let sources = addresses.iter().map(|address| (*address, NodeState::default())).collect();
         Self { sources, ..Self::default() }
     }
 
-    /// Ingests what one node answered at a moment, Unix milliseconds, or why it did not.
+    /// Ingests a node's response or error, received at Unix time `at_ms`.
     pub fn ingest(&mut self, at_ms: u64, from: SocketAddr, answer: Result<Seen, String>) {
         self.now_ms = self.now_ms.max(at_ms);
         match answer {
@@ -73,17 +72,17 @@ impl ClusterState {
                     self.ring = Some(view);
                 }
             }
-            // An answer of somebody who is no member any more may still be on its way.
+            // This may be a late response from a removed member, which is ignored.
             other => self.ingest_node(at_ms, from, other),
         }
     }
 
-    /// Everybody to ask.
+    /// The addresses to poll.
     pub fn addresses(&self) -> Vec<SocketAddr> {
         self.sources.keys().copied().collect()
     }
 
-    /// The newest version of the cluster metadata that any node says to have, and where.
+    /// The highest metadata version that any node reports, and that node's address.
     pub fn newest_state(&self) -> Option<(u64, SocketAddr)> {
         let statuses = self.sources.iter().filter_map(|(address, source)| {
             let version = source.status.as_ref()?.whoami.state_version?;
@@ -160,8 +159,8 @@ impl ClusterState {
         }
     }
 
-    /// The members of the newest state are the nodes there are, and those that wait to be; who else was asked
-    /// is asked no more.
+    /// Adopts the map unless it is older. From then on, only its members and nodes waiting to join are
+    /// polled.
     fn update_map(&mut self, map: Box<ClusterMap>) {
         let is_older = |known: &ClusterMap| known.cluster == map.cluster && known.version > map.version;
         if self.map.as_deref().is_some_and(is_older) {
@@ -202,8 +201,8 @@ impl ClusterState {
     }
 }
 
-/// What of a view administrators have declared, and how far that is: what nodes measure changes all the time,
-/// and is kept elsewhere.
+/// Strips a view down to metadata and operation progress. Measurements change constantly and are stored
+/// elsewhere.
 fn metadata(view: &ClusterView) -> ClusterView {
     let mut view = ClusterView { history: Vec::new(), revoked: Vec::new(), ..view.clone() };
     for node in &mut view.nodes {
@@ -213,27 +212,27 @@ fn metadata(view: &ClusterView) -> ClusterView {
     view
 }
 
-/// What is known of every node at one moment.
+/// The samples of all nodes at one point in time.
 #[derive(Debug, Clone, Default)]
 pub struct Moment {
-    /// When, Unix milliseconds.
+    /// Unix time.
     pub at_ms: u64,
-    /// The sums of each node's last seconds, but for [`Sample::peers`].
+    /// The sum of each node's last few samples, without [`Sample::peers`].
     pub samples: BTreeMap<NodeId, Arc<Sample>>,
-    /// Instead of those: what replicas answered to each of these nodes.
+    /// Replica responses by coordinator. Replaces [`Sample::peers`].
     pub answered: BTreeMap<NodeId, ReplicaWindow>,
-    /// How long each node has been silent by then, milliseconds.
+    /// The age of each node's last sample.
     pub ages_ms: BTreeMap<NodeId, u64>,
 }
 
 impl Moment {
-    /// What replicas answered to each node that was heard, and in how many seconds.
+    /// Each coordinator's replica statistics, with the number of seconds that they cover.
     pub fn answered(&self) -> impl Iterator<Item = (&ReplicaWindow, u32)> {
         let samples = self.samples.iter();
         samples.filter_map(|(node, sample)| Some((self.answered.get(node)?, sample.seconds)))
     }
 
-    /// How long a replica's answers took, whoever had asked.
+    /// A replica's response latencies across all coordinators.
     pub fn times_of(&self, replica: NodeId, kind: OpKind) -> Latencies {
         let mut times = Latencies::default();
         self.answered.values().for_each(|answered| answered.add_times(replica, kind, &mut times));
@@ -242,7 +241,7 @@ impl Moment {
 }
 
 impl ClusterState {
-    /// What is known of now.
+    /// The latest samples.
     pub fn present(&self) -> Moment {
         let mut moment = Moment { at_ms: self.newest_ms, ..Moment::default() };
         for source in self.sources.values() {
@@ -260,7 +259,7 @@ impl ClusterState {
         moment
     }
 
-    /// What is known of a moment that is over, Unix milliseconds.
+    /// The samples at a past Unix time.
     pub fn past(&self, at_ms: u64) -> Moment {
         let (end_ms, sums) = self.history.snapshots().at(at_ms, crate::state::node::SPAN_S);
         let age = |node: &NodeId| {

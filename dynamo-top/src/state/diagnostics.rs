@@ -7,13 +7,13 @@ use dynamo_client::findings::{Criteria, Diagnosis, Evidence, Viewpoint};
 
 use crate::input::poller::Response;
 
-/// A verdict is kept when a new round of answers begins, which is so long after the last one at least.
+/// The minimum time between polling rounds. Findings are saved when a new round begins.
 const ROUND_MS: u64 = 900;
 
-/// How many findings are kept, over all verdicts.
+/// The limit on saved findings across all rounds.
 const KEPT_MAX: usize = 10_000;
 
-/// A verdict stands for so long while a member has yet to answer.
+/// How long the previous findings stay valid while a member's response is pending.
 const STANDS_MS: u64 = 5_000;
 
 /// The collected evidence and the findings derived from it.
@@ -30,12 +30,11 @@ pub struct Diagnostics {
 }
 
 impl Diagnostics {
-    /// Nothing was heard yet.
     pub fn new(thresholds: Criteria, viewpoint: Viewpoint) -> Self {
         Self { thresholds, viewpoint, ..Self::default() }
     }
 
-    /// Ingests an answer.
+    /// Adds a response to the evidence.
     pub fn ingest(&mut self, response: &Response) {
         if response.at_ms >= self.round_ms + ROUND_MS {
             self.round_ms = response.at_ms;
@@ -52,12 +51,12 @@ impl Diagnostics {
         (self.heard_ms, self.present) = (response.at_ms, OnceCell::new());
     }
 
-    /// The findings of now; `None`: not everybody has answered yet.
+    /// The current findings, or `None` until all members have responded or failed.
     pub fn present(&self) -> Option<&[Diagnosis]> {
         self.verdict().or_else(|| self.at(u64::MAX).filter(|_| self.heard_ms < self.judged_ms + STANDS_MS))
     }
 
-    /// The findings of an earlier moment; `None`: nobody looked then.
+    /// The findings at a past time, or `None` if no checks had run.
     pub fn at(&self, at_ms: u64) -> Option<&[Diagnosis]> {
         self.past.iter().rfind(|(since_ms, _)| *since_ms <= at_ms).map(|(_, findings)| findings.as_slice())
     }

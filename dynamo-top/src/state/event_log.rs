@@ -11,24 +11,23 @@ use shared::wire::look::Liveness;
 use shared::wire::operation::{Operation, OperationState};
 use shared::wire::telemetry::{Resolution, StateSample};
 
-/// How many are kept; the oldest go.
+/// The capacity of the log. The oldest entries are evicted first.
 const KEPT: usize = 1_000;
 
-/// What several nodes say within this time of one node is one thing, milliseconds.
+/// Reports about one node within this window are merged into one event.
 const SAME_MS: u64 = 15_000;
 
-/// How long a node may have been silent before others call it down, milliseconds.
+/// How far an outage may be backdated from its detection to the node's last sample.
 const SILENT_MAX_MS: u64 = 30_000;
 
-/// What kind of thing happened.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum EntryKind {
-    /// A node went down, as others saw it.
+    /// Peers reported the node down.
     Down,
-    /// It came back.
+    /// Peers reported the node up again.
     Up,
-    /// It started.
+    /// The node's process started.
     Start,
     /// A change was staged.
     Plan,
@@ -36,39 +35,38 @@ pub enum EntryKind {
     Commit,
     /// An operation ended.
     Done,
-    /// An administrator did something.
+    /// An admin request completed, or a node wrote an audit note.
     Audit,
-    /// Somebody was turned away.
+    /// A request or connection was rejected.
     Refused,
 }
 
-/// Something that happened.
+/// A logged event.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Entry {
-    /// When, Unix milliseconds.
+    /// Unix time.
     pub at_ms: u64,
-    /// What kind.
     pub kind: EntryKind,
-    /// The node that it is about, or that told it.
+    /// The node that reported the event or is its subject.
     pub node: Option<NodeId>,
-    /// In words; the node is not named in them.
+    /// The description, without the node's name.
     pub text: String,
     /// The nodes that reported it down or up.
     pub observers: BTreeSet<NodeId>,
 }
 
-/// Everything that is known to have happened.
+/// Events ordered by time.
 #[derive(Debug, Clone, Default)]
 pub struct EventLog {
     entries: BTreeSet<Entry>,
-    /// Whom each observer saw down last, by how finely it was heard.
+    /// The peers that each observer last reported down, per resolution.
     down: BTreeMap<(NodeId, Resolution), BTreeSet<NodeId>>,
-    /// The starts that are told of.
+    /// The incarnations whose start is already logged.
     starts: BTreeSet<(NodeId, Boot)>,
 }
 
 impl EntryKind {
-    /// How it is marked on a time axis; `None`: it is not.
+    /// The marker on the time axis, if this kind has one.
     pub fn marker(self) -> Option<MarkerKind> {
         match self {
             Self::Down => Some(MarkerKind::Down),
@@ -83,7 +81,7 @@ impl EntryKind {
 }
 
 impl EventLog {
-    /// Everything between two moments, in order.
+    /// The events in `from_ms..to_ms`, oldest first.
     pub fn between(&self, from_ms: u64, to_ms: u64) -> impl DoubleEndedIterator<Item = &Entry> {
         let first = |at_ms| Entry {
             at_ms,
@@ -95,8 +93,10 @@ impl EventLog {
         self.entries.range(first(from_ms)..first(to_ms.max(from_ms)))
     }
 
-    /// Whom one node saw down at the end of a sample, Unix milliseconds. Others call a node down some seconds
-    /// after it fell silent: `heard_ms` tells when it was last heard at a moment, so that it went down then.
+    /// Logs liveness changes from an observer's sample that ends at Unix time `end_ms`.
+    ///
+    /// Failure detection lags by a few seconds, so an outage is backdated using `heard_ms`, which returns the
+    /// time of a node's last sample as of a given time.
     pub fn observe(
         &mut self,
         observer: NodeId,
@@ -125,14 +125,14 @@ impl EventLog {
         }
     }
 
-    /// A node's start, as far as its clocks tell; each is told of once.
+    /// Logs a node's start once per incarnation. `at_ms` derives from the node's own clocks.
     pub fn started(&mut self, node: NodeId, boot: Boot, at_ms: u64) {
         if self.starts.insert((node, boot)) {
             self.note(at_ms, EntryKind::Start, Some(node), "started".to_owned());
         }
     }
 
-    /// What a view of the cluster says of plans and operations.
+    /// Logs the staged changes and operations in a cluster view.
     pub fn learn(&mut self, view: &ClusterView) {
         for staged in &view.staged {
             let text = format!("{} staged by {}", staged.change, staged.author.name);
@@ -150,7 +150,7 @@ impl EventLog {
         }
     }
 
-    /// Lines of a node's audit; what is corrupt is passed over.
+    /// Logs a node's audit entries, skipping corrupt lines.
     pub fn audit(&mut self, node: NodeId, lines: &[AuditLine]) {
         for line in lines {
             let Ok(entry) = serde_json::from_str::<AuditEntry<serde::de::IgnoredAny>>(&line.text) else {
@@ -175,7 +175,7 @@ impl EventLog {
         }
     }
 
-    /// Notes that a node went down or came back, unless somebody has said so.
+    /// Logs a liveness change, or adds the observer to an existing event for it.
     fn note_once(
         &mut self,
         at_ms: u64,
@@ -192,7 +192,8 @@ impl EventLog {
             let near = self.between(at_ms.saturating_sub(SAME_MS), at_ms.saturating_add(SAME_MS));
             near.filter(move |entry| entry.kind == wanted && entry.node == Some(node))
         };
-        // A node that fell twice came back in between. Tens are too coarse to tell.
+        // Two events are distinct if the opposite change lies between them. 10 s samples are too coarse for
+        // this test.
         let is_another = |known_ms: u64| {
             let between = known_ms.min(at_ms)..known_ms.max(at_ms);
             resolution == Resolution::Second && moments(opposite).any(|entry| between.contains(&entry.at_ms))
@@ -228,14 +229,14 @@ fn parse_boot(what: &str) -> Option<Boot> {
     rest.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok().map(Boot)
 }
 
-/// What an operation carries out, in words.
+/// Describes the changes that an operation applies.
 pub fn changes(operation: &Operation) -> String {
     let changes: Vec<String> = operation.changes.iter().map(ToString::to_string).collect();
     // Without changes of members, an operation sets or restores the replication factor.
     if changes.is_empty() { "replication factor".to_owned() } else { changes.join(", ") }
 }
 
-/// What is marked.
+/// The kinds of event that appear on the time axis.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum MarkerKind {
@@ -249,12 +250,12 @@ pub enum MarkerKind {
     Plan,
     /// A plan was committed.
     Commit,
-    /// An operation ended: the ring is another.
+    /// An operation ended, changing the ring.
     Done,
 }
 
 impl MarkerKind {
-    /// One ASCII letter for it.
+    /// The ASCII letter drawn on the axis.
     pub fn letter(self) -> char {
         match self {
             Self::Down => 'D',
@@ -285,7 +286,7 @@ mod tests {
         StateSample { noted: down.iter().map(other).collect(), ..StateSample::default() }
     }
 
-    /// Nobody but the observers was heard.
+    /// A history without samples from the observed nodes.
     fn unheard(_: NodeId, _: u64) -> Option<u64> {
         None
     }
@@ -306,7 +307,7 @@ mod tests {
             observe(62_000, &[(3, 2_000)]);
             observe(90_000, &[]);
         }
-        // The same again, out of the tens.
+        // The same outage, from 10 s samples.
         event_log.observe(NodeId(1), Resolution::Ten, 70_000, &state(&[(3, 10_000)]), unheard);
         event_log.observe(NodeId(1), Resolution::Ten, 100_000, &state(&[]), unheard);
         assert_eq!(told(&event_log), [(60_001, EntryKind::Down, 3), (90_000, EntryKind::Up, 3)]);
@@ -373,7 +374,7 @@ mod tests {
             line("nonsense"),
         ];
         event_log.audit(NodeId(1), &lines);
-        // It has said the same with its samples.
+        // Samples report the same start.
         event_log.started(NodeId(1), Boot(4), 8);
         let texts: Vec<&str> = event_log.between(0, 10).map(|entry| entry.text.as_str()).collect();
         assert_eq!(texts, ["admin ann: pause transfers: done", "the end was cut off", "started", "started"]);

@@ -20,16 +20,15 @@ pub use snapshots::Snapshots;
 
 use crate::state::replica_stats::ReplicaStats;
 
-/// Memory budget for full samples, in bytes: with the series and the program itself 32 nodes stay within 32
-/// MB.
+/// The memory budget for full samples, chosen to keep the whole process under 32 MB with 32 nodes.
 const SNAPSHOT_BYTES_MAX: usize = 6 * 1024 * 1024;
 
 const TEN_MS: u64 = 10_000;
 
-/// Most nodes that are told apart. A cluster has at most a few hundred; what says otherwise is wrong.
+/// Bounds memory use on bad input. A real cluster has at most a few hundred nodes.
 const NODES_MAX: usize = 4_096;
 
-/// Everything that is known of the past.
+/// The telemetry history of all nodes.
 #[derive(Debug, Clone)]
 pub struct History {
     nodes: Vec<NodeId>,
@@ -52,26 +51,26 @@ impl Default for History {
 /// The result of inserting a sample.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Insertion {
-    /// It was there already, or is too old.
+    /// The sample is a duplicate or too old.
     Known,
-    /// It is new.
+    /// Added to the time series.
     New,
-    /// It is new, and kept as a whole: it was rounded.
+    /// Also stored as a snapshot, which rounded it in place.
     Whole,
 }
 
-/// What one column of a time axis shows.
+/// The data of one column of the time axis.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct Column<'a> {
-    /// Everything that was counted in it, but for acknowledgements.
+    /// The merged slots. Acknowledgements are not merged.
     pub slot: Cow<'a, Slot>,
-    /// How many seconds of data it is made of; rates are counts divided by this.
+    /// The seconds that have data. Divide counts by this to get rates.
     pub seconds: f64,
 }
 
 impl History {
-    /// Ingests a node's sample that belongs to the slot of that number (seconds or tens since 1970), and
-    /// rounds it if it is kept as a whole.
+    /// Inserts a sample into slot `number`, counted in steps of `resolution` from the Unix epoch. Rounds the
+    /// sample if it is stored as a snapshot.
     pub fn insert(
         &mut self,
         node: NodeId,
@@ -96,15 +95,15 @@ impl History {
         if is_whole { Insertion::Whole } else { Insertion::New }
     }
 
-    /// What happened from one moment to another, Unix milliseconds; `None`: nothing is known of it. Seconds
-    /// where they are kept, tens before that.
+    /// The data for a range of Unix time, if any. Uses 1 s samples where available and 10 s samples before
+    /// that.
     pub fn column(&self, from_ms: u64, to_ms: u64) -> Option<Column<'_>> {
         let Some(first_ms) = self.seconds.first_ms() else { return self.tens.column(from_ms, to_ms) };
         if first_ms <= from_ms {
             return self.seconds.column(from_ms, to_ms);
         }
         let tens = self.tens.column(from_ms, to_ms).filter(|tens| {
-            // Nodes that were started within these ten seconds have nothing to say of what was before.
+            // If the nodes started within this 10 s slot, it does not describe the time before their start.
             let end_ms = (from_ms / TEN_MS + 1) * TEN_MS;
             let known_ms = end_ms.saturating_sub(first_ms);
             let told_ms = tens.slot.nodes.iter().map(|cell| u64::from(cell.seconds) * 1_000).max();
@@ -113,15 +112,15 @@ impl History {
         tens.or_else(|| self.seconds.column(from_ms, to_ms))
     }
 
-    /// Acknowledgements of gets and of puts from one moment to another, Unix milliseconds. Seconds where they
-    /// are kept, tens before that.
+    /// Get and put acknowledgements over a range of Unix time. Uses 1 s samples where available and 10 s
+    /// samples before that.
     pub fn acks(&self, from_ms: u64, to_ms: u64) -> [Acks; 2] {
         let step_ms = Resolution::Ten.seconds() * 1_000;
-        // Where both are kept, nothing is to count twice.
+        // Split at a 10 s boundary, so that the overlap of the two series is not counted twice.
         let first_ms = self.seconds.first_ms().unwrap_or(to_ms).div_ceil(step_ms) * step_ms;
         let middle_ms = first_ms.clamp(from_ms, to_ms.max(from_ms));
         let tens = self.tens.between(from_ms, middle_ms);
-        // A node that has said no tens yet has only seconds.
+        // No 10 s samples may have arrived yet.
         let has_tens = tens.clone().next().is_some();
         let slots = tens.chain(self.seconds.between(if has_tens { middle_ms } else { from_ms }, to_ms));
         let nodes = self.nodes.len();
@@ -129,39 +128,39 @@ impl History {
         [gets, Acks::sum(&slots.map(|slot| &slot.acks[1]), nodes)]
     }
 
-    /// The node whose number this is, by [`History::index_of`].
+    /// The inverse of [`History::index_of`].
     pub fn node_at(&self, index: u16) -> Option<NodeId> {
         self.nodes.get(usize::from(index)).copied()
     }
 
-    /// Every node that was heard or heard of.
+    /// Every node that sent a sample or appears in one.
     pub fn nodes(&self) -> &[NodeId] {
         &self.nodes
     }
 
-    /// When a node was last heard of at a moment or before, Unix milliseconds: the end of that slot.
+    /// The Unix time at the end of the node's latest slot that begins at or before `at_ms`.
     pub fn last_heard_ms(&self, node: NodeId, at_ms: u64) -> Option<u64> {
         let index = self.index_of(node)?;
         let second = self.seconds.last_with(index, at_ms);
         second.max(self.tens.last_with(index, at_ms))
     }
 
-    /// A node's number in [`NodeCell::node`].
+    /// A node's index, as stored in [`NodeCell::node`].
     pub fn index_of(&self, node: NodeId) -> Option<u16> {
         place_of(&self.nodes, node)
     }
 
-    /// Whole samples of chosen moments.
+    /// Full samples at selected times.
     pub fn snapshots(&self) -> &Snapshots {
         &self.snapshots
     }
 
-    /// When the first slot begins, Unix milliseconds; `None`: there is none.
+    /// The Unix time at which the first slot begins, if there is one.
     pub fn first_ms(&self) -> Option<u64> {
         [&self.tens, &self.seconds].into_iter().filter_map(Series::first_ms).min()
     }
 
-    /// The oldest moment of which anything is known, Unix milliseconds: the end of the first slot.
+    /// The earliest Unix time that can be displayed: the end of the first slot.
     pub fn oldest_ms(&self) -> Option<u64> {
         let all_series = [(&self.tens, Resolution::Ten), (&self.seconds, Resolution::Second)];
         let ends =
@@ -169,7 +168,7 @@ impl History {
         ends.into_iter().flatten().min()
     }
 
-    /// Its memory use, in bytes, but for what the allocator adds.
+    /// Memory use, excluding allocator overhead.
     pub fn bytes(&self) -> usize {
         self.seconds.bytes() + self.tens.bytes() + self.snapshots.bytes()
     }
@@ -275,7 +274,7 @@ mod tests {
                 history.insert(NodeId(node), Resolution::Second, number, &mut sample, &Arc::new(answers));
             }
         }
-        // Snapshots have a bound of their own.
+        // Snapshots have their own budget.
         let all_series = (history.bytes() - history.snapshots.bytes()) as u64;
         let whole = all_series / SECONDS * (Resolution::Second.kept() + Resolution::Ten.kept());
         assert!(whole < 9 * 1024 * 1024, "{whole} bytes");

@@ -16,36 +16,35 @@ use shared::wire::telemetry::{Page, Resolution, Sample, SampleWith, StoredRange,
 use crate::state::replica_stats::{ReplicaStats, ReplicaWindow};
 use crate::stats::freshness::Freshness;
 
-/// Over how many seconds rates and percentiles of the present are taken.
+/// The window for current rates and percentiles.
 pub const SPAN_S: u64 = 5;
 
-/// A node whose clock is off by more than this is moved, milliseconds.
+/// Clock skew above this is corrected.
 const OFF_MAX_MS: u64 = 5_000;
 
 /// Everything observed about one node.
 #[derive(Debug, Clone, Default)]
 pub struct NodeState {
-    /// Whose, once it was heard.
+    /// `None` until the node is identified.
     pub node: Option<NodeId>,
-    /// Which start of it was heard last.
+    /// The latest incarnation seen.
     pub boot: Option<Boot>,
-    /// When something new was heard last, Unix milliseconds.
+    /// The Unix time at which the last new sample arrived.
     pub heard_ms: Option<u64>,
-    /// Why the newest poll brought nothing; `None`: it did.
+    /// The error of the last poll, if it failed.
     pub trouble: Option<String>,
-    /// Its newest status.
+    /// The latest status.
     pub status: Option<Box<NodeStatus>>,
-    /// Its newest word on repairs.
+    /// The latest repair status.
     pub repair: Option<Box<RepairStatus>>,
-    /// By how much its clock is behind, milliseconds; zero where it is right, or nearly.
+    /// How far its clock lags ours; zero if the skew is small.
     pub behind_ms: i64,
-    /// What it stores, range by range, by the newest of its words on that.
+    /// The latest reported size of each range.
     pub stored: Vec<StoredRange>,
-    /// Where its keys with siblings lie.
     pub siblings: Siblings,
-    /// The last seconds.
+    /// The samples of the last [`SPAN_S`] seconds.
     recent: VecDeque<AlignedSample>,
-    /// Their sum but for what replicas answered, which changes only with them: whoever draws shares it.
+    /// The cached sum of `recent`, without replica responses. Shared with frames to avoid copying.
     sum: Option<Arc<Sample>>,
     anchors: [Option<Anchor>; 2],
 }
@@ -58,12 +57,11 @@ pub struct Siblings {
 }
 
 impl Siblings {
-    /// All ranges that have any.
     pub fn ranges(&self) -> impl Iterator<Item = u8> {
         self.known.iter().copied()
     }
 
-    /// Ingests a page.
+    /// Adds a page. The last page of a pass also drops the ranges that the pass did not find.
     pub fn ingest(&mut self, page: &ConflictsPage) {
         let ranges = page.conflicts.iter().map(|found| range_of(Token::of(found.bucket, &found.key)));
         self.gathering.extend(ranges);
@@ -78,15 +76,14 @@ impl Siblings {
 /// A sample assigned to a time slot.
 #[derive(Debug, Clone, PartialEq)]
 pub struct AlignedSample {
-    /// The slot's number: seconds or tens since 1970.
+    /// The slot, in steps since the Unix epoch.
     pub number: u64,
-    /// The sample, but for what replicas answered.
+    /// Excludes replica responses.
     pub sample: Sample,
-    /// What they answered.
     pub answers: Arc<ReplicaStats>,
 }
 
-/// Which slot a number of a node's lies in.
+/// Ties one of a node's sequence numbers to a slot. Other samples are placed relative to it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Anchor {
     boot: Boot,
@@ -95,12 +92,11 @@ struct Anchor {
 }
 
 impl NodeState {
-    /// How fresh it is.
     pub fn freshness(&self, now_ms: u64) -> Freshness {
         Freshness::of_age(self.age_ms(now_ms))
     }
 
-    /// How long ago something new was heard, milliseconds.
+    /// The time since the last new sample arrived.
     pub fn age_ms(&self, now_ms: u64) -> Option<u64> {
         self.heard_ms.map(|heard_ms| now_ms.saturating_sub(heard_ms))
     }
@@ -110,7 +106,7 @@ impl NodeState {
         self.trouble = Some(trouble);
     }
 
-    /// It answered, whatever.
+    /// Records a successful response of any kind.
     pub fn answered(&mut self, status: Option<Box<NodeStatus>>) {
         self.trouble = None;
         if let Some(status) = status {
@@ -119,8 +115,8 @@ impl NodeState {
         }
     }
 
-    /// Ingests a page at a moment, Unix milliseconds: its samples, each where it belongs. What cannot be read
-    /// is passed over: it is a gap.
+    /// Aligns the samples of a page received at Unix time `at_ms`. Undecodable samples are skipped and become
+    /// gaps.
     pub fn ingest(&mut self, at_ms: u64, page: &Page) -> Vec<AlignedSample> {
         self.node = Some(page.node);
         self.trouble = None;
@@ -149,21 +145,20 @@ impl NodeState {
         placed
     }
 
-    /// The sum of the last [`SPAN_S`] seconds, and what replicas answered in them, which the sum leaves out;
-    /// `None`: there are none.
+    /// The summed samples and replica responses of the last [`SPAN_S`] seconds; `None` without samples.
     pub fn present(&self) -> Option<(Arc<Sample>, ReplicaWindow)> {
         let answers = self.recent.iter().map(|recent| recent.answers.clone());
         Some((self.sum.clone()?, ReplicaWindow::of(answers.collect())))
     }
 
-    /// How many of its keys have siblings, by the newest of its words on that.
+    /// The latest reported number of keys with siblings.
     pub fn conflicts(&self) -> u64 {
         let sampled = self.sum.as_ref().and_then(|sum| sum.state.as_ref()).map(|state| state.store.conflicts);
         sampled.or(self.status.as_ref().map(|status| status.store.conflicts)).unwrap_or(0)
     }
 
-    /// Keeps a second for [`NodeState::present`], by the number of its slot. What is older than what is kept
-    /// is history, which is fetched after the present.
+    /// Adds a sample to the window of [`NodeState::present`]. Ignores out-of-order samples, which come from
+    /// backfill.
     pub fn remember(&mut self, AlignedSample { number, sample, answers }: AlignedSample) {
         if self.recent.back().is_some_and(|last| last.number >= number) {
             return;
@@ -182,7 +177,7 @@ impl NodeState {
         sum.late_us = self.recent.iter().map(|recent| recent.sample.late_us).max().unwrap_or(0);
     }
 
-    /// Finds out whether its clock is off, by its newest sample.
+    /// Estimates clock skew from the arrival time of the newest sample.
     fn correct_skew(&mut self, at_ms: u64, newest: &Sample) {
         let end_ms = newest.wall_ms.saturating_add(u64::from(newest.seconds) * 1_000);
         let behind_ms = signed(at_ms).saturating_sub(signed(end_ms));
@@ -201,7 +196,7 @@ impl NodeState {
         if let Some(known) = anchor.filter(|known| known.boot == boot) {
             let ahead = signed(sample.sequence).saturating_sub(signed(known.sequence));
             let number = known.number.saturating_add_signed(ahead);
-            // Within a step and a half of where the clock says: it has not jumped.
+            // Keep the anchor unless the clock has jumped by more than 1.5 steps.
             let middle_ms = number.saturating_mul(step_ms).saturating_add(step_ms / 2);
             if middle_ms.abs_diff(began_ms) <= step_ms * 3 / 2 {
                 return number;

@@ -13,40 +13,39 @@ use crate::stats::buckets::Buckets;
 use crate::stats::counts;
 use crate::stats::op_kind::OpKind;
 
-/// How times are told apart: at most an eighth too long.
+/// Overestimates latencies by at most one eighth.
 const BUCKETS: Buckets = Buckets::new(3);
 
 /// Replica responses to one coordinator during one sample.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct ReplicaStats {
     replicas: Vec<Replica>,
-    /// Counts by time of all of them, one after the other.
+    /// The packed histograms of all replicas, concatenated.
     times: Vec<u8>,
 }
 
-/// One replica's.
+/// One replica's responses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Replica {
     node: NodeId,
-    /// To gets, and to puts.
+    /// Gets, then puts.
     parts: [Part; 2],
 }
 
-/// One replica's to one kind of operation.
+/// One replica's responses to one kind of operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Part {
     tally: Tally,
-    /// Where its times begin and end.
+    /// The byte range of its packed histogram.
     from: u32,
     to: u32,
 }
 
-/// How many answers there were.
+/// Response counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Tally {
-    /// In all.
     pub count: u64,
-    /// Of these, how many made the quorum.
+    /// Responses that completed a quorum.
     pub decided: u64,
 }
 
@@ -58,12 +57,12 @@ impl Tally {
 }
 
 impl ReplicaStats {
-    /// Who answered how much, to gets and to puts.
+    /// Each replica's response counts for gets and puts.
     pub fn tallies(&self) -> impl Iterator<Item = (NodeId, [Tally; 2])> {
         self.replicas.iter().map(|replica| (replica.node, replica.parts.map(|part| part.tally)))
     }
 
-    /// The bytes that they take.
+    /// Memory use.
     pub fn bytes(&self) -> usize {
         size_of::<Self>() + self.replicas.capacity() * size_of::<Replica>() + self.times.capacity()
     }
@@ -74,23 +73,23 @@ impl ReplicaStats {
     }
 
     fn times_of(&self, part: &Part) -> counts::Iter<'_> {
-        // Invariant: they were written there.
+        // The range is valid, because `Part::pack` produced it.
         let bytes = usize::try_from(part.from).ok().zip(usize::try_from(part.to).ok());
         counts::unpack(bytes.and_then(|(from, to)| self.times.get(from..to)).unwrap_or_default())
     }
 }
 
 impl<'de> Deserialize<'de> for ReplicaStats {
-    /// From what a node sends as [`PeerSample`]s, of which only one at a time is unfolded.
+    /// Reads a sequence of [`PeerSample`]s, holding only one unpacked at a time.
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer.deserialize_seq(Peers)
     }
 }
 
-/// Reads answers as they travel.
+/// Packs peer samples while deserializing them.
 struct Peers;
 
-/// For so many replicas space is made at once on the word of whoever sent them: more no node tells apart.
+/// Caps preallocation from the untrusted length prefix. Nodes track no more peers than this.
 const PEERS_EXPECTED_MAX: usize = 64;
 
 impl<'de> Visitor<'de> for Peers {
@@ -109,7 +108,7 @@ impl<'de> Visitor<'de> for Peers {
         while let Some(peer) = peers.next_element::<PeerSample>()? {
             answers.push(&peer);
         }
-        // Thousands of seconds are kept.
+        // Thousands of samples are retained, so spare capacity adds up.
         answers.replicas.shrink_to_fit();
         answers.times.shrink_to_fit();
         Ok(answers)
@@ -131,12 +130,11 @@ impl Part {
 #[derive(Debug, Clone, Default)]
 pub struct ReplicaWindow {
     seconds: Vec<Arc<ReplicaStats>>,
-    /// Their sums, by replica.
+    /// Totals, sorted by replica.
     tallies: Vec<(NodeId, [Tally; 2])>,
 }
 
 impl ReplicaWindow {
-    /// Everything of these.
     pub fn of(seconds: Vec<Arc<ReplicaStats>>) -> Self {
         let mut answered = Self { seconds: Vec::new(), tallies: Vec::new() };
         for (place, (replica, more)) in seconds.iter().flat_map(|answers| answers.tallies().enumerate()) {
@@ -145,12 +143,12 @@ impl ReplicaWindow {
         Self { seconds, ..answered }
     }
 
-    /// Who answered how much, to gets and to puts.
+    /// Each replica's response counts for gets and puts.
     pub fn tallies(&self) -> &[(NodeId, [Tally; 2])] {
         &self.tallies
     }
 
-    /// How much a replica answered; `None`: nothing.
+    /// A replica's response counts, or `None` if it sent no responses.
     pub fn tally_of(&self, replica: NodeId, kind: OpKind) -> Option<Tally> {
         self.tallies
             .get(self.place_of(replica).ok()?)
@@ -158,8 +156,8 @@ impl ReplicaWindow {
             .filter(|tally| tally.count > 0)
     }
 
-    /// Adds to the sums of a replica. Most seconds name the same replicas in the same order: it is looked for
-    /// at that place first.
+    /// Adds to a replica's totals. Tries `place` before searching, because most samples list the same
+    /// replicas in the same order.
     fn add(&mut self, place: usize, replica: NodeId, more: [Tally; 2]) {
         let is_there = self.tallies.get(place).is_some_and(|(node, _)| *node == replica);
         let place = if is_there { Ok(place) } else { self.place_of(replica) };
@@ -174,7 +172,7 @@ impl ReplicaWindow {
         self.tallies.binary_search_by_key(&replica, |(node, _)| *node)
     }
 
-    /// Adds how long a replica's answers took.
+    /// Adds a replica's response latencies to `to`.
     pub fn add_times(&self, replica: NodeId, kind: OpKind, to: &mut Latencies) {
         for answers in &self.seconds {
             if let Some(replica) = answers.replicas.iter().find(|one| one.node == replica) {
@@ -197,7 +195,7 @@ impl Default for Latencies {
 }
 
 impl Latencies {
-    /// The time that so many of a million did not exceed, in microseconds; `None`: there were no answers.
+    /// The latency at a quantile given in parts per million; `None` if empty.
     pub fn quantile_us(&self, of_million: u32) -> Option<u64> {
         let all: u64 = self.counts.iter().sum();
         let wanted = (u128::from(all) * u128::from(of_million)).div_ceil(1_000_000);

@@ -19,7 +19,7 @@ use crate::state::node::NodeState;
 use crate::state::slow_log::SlowLog;
 use crate::state::timeline::Timeline;
 
-/// A summary keeps so many clients with the most requests, and as many for errors and for connections.
+/// A summary keeps this many top clients by each of requests, errors and connections.
 const CLIENTS_KEPT: usize = 64;
 
 /// The reports of one round arrive within this time.
@@ -62,16 +62,14 @@ struct Latest {
 /// The latest reports, and summaries of earlier rounds.
 #[derive(Debug, Clone, Default)]
 pub struct Reports {
-    /// Bucket usage.
     pub usage: Timeline<UsageReport>,
     /// The replication factor and its changes.
     pub replication: Timeline<ReplicationReport>,
     /// Scans for the largest keys, each with the time at which it ended.
     pub scans: Timeline<(u64, Scan)>,
-    /// Slow requests.
     pub slow_log: SlowLog,
     latest: BTreeMap<SocketAddr, Latest>,
-    /// When the round began that is not in the timelines yet.
+    /// The start of the current round, which is not in the timelines yet.
     round_ms: u64,
     clients: Timeline<ClientSummary>,
     rates: Timeline<Rates>,
@@ -79,7 +77,7 @@ pub struct Reports {
 }
 
 impl Reports {
-    /// Ingests the reports of one response, and drops those of nodes that are silent or gone.
+    /// Ingests the reports of one response, and drops those of unreachable or removed nodes.
     pub fn ingest(
         &mut self,
         at_ms: u64,

@@ -1,10 +1,10 @@
 //! The latency range of a heat map. To keep rows stable, it grows immediately but shrinks only when much of
 //! it is empty over the whole visible window.
 
-/// How much longer the durations at one end must have become empty before they are left out: doublings.
+/// An end of the scale shrinks only once this many powers of two are unused.
 const EMPTY_MIN: i32 = 3;
 
-/// From and to, as whole doublings of a microsecond.
+/// Bounds as base-2 logarithms of microseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Scale {
     low: i32,
@@ -12,14 +12,14 @@ pub struct Scale {
 }
 
 impl Scale {
-    /// Over durations from and to, microseconds.
+    /// The smallest scale that covers a latency range.
     pub fn over(low_us: f64, high_us: f64) -> Self {
         let doublings = |us: f64| if us.is_finite() { us.max(1.0).log2() } else { 0.0 };
         let low = whole(doublings(low_us).floor());
         Self { low, high: whole(doublings(high_us).ceil()).max(low + 1) }
     }
 
-    /// What is shown where this is needed and `shown` was shown.
+    /// Applies hysteresis to this required scale, given the one in the previous frame.
     #[must_use]
     pub fn after(self, shown: Option<Self>) -> Self {
         let Some(shown) = shown else { return self };
@@ -28,7 +28,6 @@ impl Scale {
         Self { low, high }
     }
 
-    /// From and to, microseconds.
     pub fn bounds_us(self) -> (f64, f64) {
         (f64::from(self.low).exp2(), f64::from(self.high).exp2())
     }

@@ -8,7 +8,7 @@ use shared::wire::slowlog::{SlowLogPage, SlowRequest};
 
 const KEPT: usize = 4_096;
 
-/// Thinning leaves so many requests of each second.
+/// Requests per second that survive thinning.
 const KEPT_PER_SECOND: usize = 4;
 
 /// Slow requests by the second in which they ended.

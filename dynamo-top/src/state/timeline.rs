@@ -24,7 +24,7 @@ impl<T> Default for Timeline<T> {
 }
 
 impl<T: Serialize + DeserializeOwned> Timeline<T> {
-    /// Keeps what was told at a moment, Unix milliseconds, if it is news.
+    /// Records a version at a Unix time, unless it equals the previous one.
     pub fn record(&mut self, at_ms: u64, what: &T) {
         let packed = wire::encode(what);
         if self.entries.back().is_some_and(|(_, last)| **last == *packed) {
@@ -36,12 +36,12 @@ impl<T: Serialize + DeserializeOwned> Timeline<T> {
         }
     }
 
-    /// What was last told by a moment, Unix milliseconds; `None`: nothing is known of then.
+    /// The version in effect at a Unix time; `None` before the first.
     pub fn at(&self, at_ms: u64) -> Option<T> {
         self.dated(at_ms).map(|(_, what)| what)
     }
 
-    /// The same, with the time at which it was recorded.
+    /// Like [`Self::at`], with the time at which the version was recorded.
     pub fn dated(&self, at_ms: u64) -> Option<(u64, T)> {
         let place = self.entries.partition_point(|(entry_ms, _)| *entry_ms <= at_ms).checked_sub(1)?;
         let (entry_ms, packed) = self.entries.get(place)?;
@@ -53,7 +53,7 @@ impl<T: Serialize + DeserializeOwned> Timeline<T> {
         self.entries.iter().rev().filter_map(|(_, packed)| wire::decode("timeline entry", packed).ok())
     }
 
-    /// Lets go the moment whose loss leaves the smallest gap, beside how long ago that is.
+    /// Evicts the version that leaves the smallest gap relative to its age.
     fn thin(&mut self) {
         let at_ms = |place: usize| self.entries.get(place).map_or(0, |(entry_ms, _)| *entry_ms);
         let newest_ms = at_ms(self.entries.len().saturating_sub(1));

@@ -1,39 +1,38 @@
 //! Logarithmic histogram buckets, with a fixed number of buckets per power of two.
 
-/// Buckets of which so many make a doubling of time; numbered from zero, and each begins where the one before
-/// ends.
+/// A layout of contiguous buckets, indexed from zero.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Buckets {
-    /// Bits after the leading one that tell two times apart.
+    /// Significant bits after the leading one.
     bits: u32,
 }
 
 impl Buckets {
-    /// Two to the power of `bits` for each doubling; times below that are told apart by the microsecond.
+    /// Uses `2^bits` buckets per power of two. Latencies below `2^bits` microseconds are exact.
     pub const fn new(bits: u32) -> Self {
         Self { bits }
     }
 
-    /// How many there are: one more than that of the longest time.
+    /// The number of buckets needed to cover `u32`.
     pub const fn count(self) -> usize {
         ((u32::BITS - self.bits + 1) << self.bits) as usize
     }
 
-    /// The one that a time lies in.
+    /// The bucket that contains a latency.
     pub fn of(self, us: u32) -> u16 {
         let exponent = us.checked_ilog2().unwrap_or(0).saturating_sub(self.bits);
-        // Invariant: less than `count`, which fits for any number of bits that is worth the name.
+        // The index is below `count`, which fits in `u16` for any practical precision.
         u16::try_from((exponent << self.bits) + (us >> exponent)).unwrap_or(u16::MAX)
     }
 
-    /// The shortest time in it, microseconds.
+    /// A bucket's inclusive lower bound.
     pub fn start_us(self, bucket: u16) -> u64 {
         let bucket = u64::from(bucket);
         let exponent = (bucket >> self.bits).saturating_sub(1);
         (bucket - (exponent << self.bits)) << exponent
     }
 
-    /// The shortest time above it, microseconds.
+    /// A bucket's exclusive upper bound.
     pub fn end_us(self, bucket: u16) -> u64 {
         self.start_us(bucket + 1)
     }

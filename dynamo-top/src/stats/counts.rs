@@ -3,33 +3,31 @@
 use std::iter::FromIterator;
 use std::mem::replace;
 
-/// Bits of a byte that are a number's own; the highest says whether more follow.
+/// Payload bits per varint byte. The high bit marks a continuation.
 const BITS: u32 = 7;
 
-/// How many of each number; ascending, and none is zero. Each is kept as the distance from the one before and
-/// the count, both in as few bytes as they need.
+/// Non-zero counts by ascending index. Each is stored as two varints: the index delta and the count.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Counts {
     bytes: Vec<u8>,
 }
 
 impl Counts {
-    /// Each number that has a count, ascending, with its count.
+    /// The `(index, count)` pairs in ascending order.
     pub fn iter(&self) -> Iter<'_> {
         unpack(&self.bytes)
     }
 
-    /// Whether nothing was counted.
     pub fn is_empty(&self) -> bool {
         self.bytes.is_empty()
     }
 
-    /// The bytes that it takes.
+    /// Heap memory use.
     pub fn bytes(&self) -> usize {
         self.bytes.capacity()
     }
 
-    /// Adds what the other counted.
+    /// Adds the counts of `other`.
     pub fn absorb(&mut self, other: &Self) {
         if self.is_empty() {
             return self.clone_from(other);
@@ -48,7 +46,7 @@ impl Counts {
         *self = merged.collect();
     }
 
-    /// What all of them counted, of numbers below a limit.
+    /// Sums `all`, ignoring indexes at or above `limit`.
     pub fn sum<'a>(all: impl IntoIterator<Item = &'a Self>, limit: usize) -> Self {
         let mut sums = vec![0_u64; limit];
         for (number, count) in all.into_iter().flat_map(Self::iter) {
@@ -70,9 +68,9 @@ impl<'a> IntoIterator for &'a Counts {
 }
 
 impl FromIterator<(u16, u64)> for Counts {
-    /// Of ascending numbers; what comes twice in a row is added up.
+    /// Indexes must be ascending. Consecutive duplicates are summed.
     fn from_iter<I: IntoIterator<Item = (u16, u64)>>(pairs: I) -> Self {
-        // Enough for nearly all; what is too much is given back.
+        // This rarely needs to grow, and the excess is released below.
         let mut bytes = Vec::with_capacity(256);
         pack(pairs, &mut bytes);
         bytes.shrink_to_fit();
@@ -80,8 +78,8 @@ impl FromIterator<(u16, u64)> for Counts {
     }
 }
 
-/// Writes ascending numbers and their counts as [`Counts`] keeps them, for who keeps many of these in one
-/// place; what comes twice in a row is added up.
+/// Appends pairs in the encoding of [`Counts`], for callers that keep many arrays in one buffer. Indexes must
+/// be ascending. Consecutive duplicates are summed.
 pub fn pack(pairs: impl IntoIterator<Item = (u16, u64)>, to: &mut Vec<u8>) {
     let (mut before, mut last, mut sum) = (0, 0, 0_u64);
     let mut put = |number: u16, count: u64| {
@@ -102,12 +100,12 @@ pub fn pack(pairs: impl IntoIterator<Item = (u16, u64)>, to: &mut Vec<u8>) {
     put(last, sum);
 }
 
-/// Reads what [`pack`] wrote.
+/// Decodes the output of [`pack`].
 pub fn unpack(bytes: &[u8]) -> Iter<'_> {
     Iter { bytes, last: 0 }
 }
 
-/// Numbers and their counts, one after the other.
+/// An iterator over `(index, count)` pairs.
 #[derive(Debug, Clone)]
 pub struct Iter<'a> {
     bytes: &'a [u8],
@@ -118,7 +116,7 @@ impl Iterator for Iter<'_> {
     type Item = (u16, u64);
 
     fn next(&mut self) -> Option<Self::Item> {
-        // Invariant: they were numbers of 16 bits when they were written.
+        // Cannot overflow, because the indexes were `u16` when written.
         self.last = self.last.checked_add(u16::try_from(read(&mut self.bytes)?).ok()?)?;
         Some((self.last, read(&mut self.bytes)?))
     }

@@ -5,22 +5,21 @@ use shared::wire::telemetry::Histogram;
 use crate::stats::buckets::Buckets;
 use crate::stats::counts::Counts;
 
-/// How times are told apart.
 const BUCKETS: Buckets = Buckets::new(4);
 
-/// Counts by time.
+/// A latency histogram.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Digest {
     buckets: Counts,
 }
 
 impl Digest {
-    /// Of what a node counted.
+    /// Converts a telemetry histogram.
     pub fn of(histogram: &Histogram) -> Self {
         Self::by(histogram, |us| BUCKETS.of(us))
     }
 
-    /// The same with half as many buckets.
+    /// Like [`Self::of`], with half as many buckets.
     pub fn coarse(histogram: &Histogram) -> Self {
         Self::by(histogram, |us| BUCKETS.of(us) | 1)
     }
@@ -31,34 +30,32 @@ impl Digest {
         }
     }
 
-    /// What all of them counted.
     pub fn sum<'a>(all: impl IntoIterator<Item = &'a Self>) -> Self {
         Self { buckets: Counts::sum(all.into_iter().map(|digest| &digest.buckets), BUCKETS.count()) }
     }
 
-    /// Adds what the other counted.
+    /// Adds the counts of `other`.
     pub fn absorb(&mut self, other: &Self) {
         self.buckets.absorb(&other.buckets);
     }
 
-    /// Whether nothing was counted.
     pub fn is_empty(&self) -> bool {
         self.buckets.is_empty()
     }
 
-    /// How much was counted.
+    /// The number of recorded latencies.
     pub fn count(&self) -> u64 {
         self.buckets.iter().map(|(_, count)| count).sum()
     }
 
-    /// From the shortest to the longest time, microseconds; `None` if nothing was counted.
+    /// The lowest and highest latency; `None` if empty.
     pub fn extent_us(&self) -> Option<(f64, f64)> {
         let mut buckets = self.buckets.iter().map(|(bucket, _)| bucket);
         let first = buckets.next()?;
         Some((bounds_us(first).0, bounds_us(buckets.last().unwrap_or(first)).1))
     }
 
-    /// The time that so many of a thousand did not exceed, in microseconds; `None` if nothing was counted.
+    /// The latency at a quantile given in parts per thousand; `None` if empty.
     pub fn quantile_us(&self, of_thousand: u64) -> Option<u64> {
         let wanted = (self.count() * of_thousand).div_ceil(1000);
         let mut sum = 0;
@@ -71,12 +68,12 @@ impl Digest {
         None
     }
 
-    /// How many took longer than this, each bucket counted by the part of it that did.
+    /// The number of latencies above a limit, interpolated within the bucket that contains it.
     pub fn longer_than(&self, limit_us: f64) -> f64 {
         self.buckets.iter().map(|(bucket, count)| overlap(bucket, count, limit_us, f64::INFINITY)).sum()
     }
 
-    /// Each bucket that was hit: from when on and up to when in microseconds, and how often.
+    /// The non-empty buckets as `(lower_us, upper_us, count)`.
     pub fn spans(&self) -> impl Iterator<Item = (f64, f64, f64)> {
         self.buckets.iter().map(|(bucket, count)| {
             let (lower, upper) = bounds_us(bucket);
@@ -84,13 +81,13 @@ impl Digest {
         })
     }
 
-    /// The bytes that it takes.
+    /// Heap memory use.
     pub fn bytes(&self) -> usize {
         self.buckets.bytes()
     }
 }
 
-/// The part of a bucket's count that lies between two times, as if it lay evenly in the bucket.
+/// The part of a bucket's count within a range, assuming a uniform distribution.
 fn overlap(bucket: u16, count: u64, from_us: f64, to_us: f64) -> f64 {
     let (lower, upper) = bounds_us(bucket);
     let inside = upper.min(to_us) - lower.max(from_us);

@@ -2,26 +2,22 @@
 
 use serde::Serialize;
 
-/// From this age on numbers are called stale, milliseconds.
 pub const STALE_AFTER_MS: u64 = 3_000;
 
-/// From this age on a source is called down, milliseconds.
 pub const DOWN_AFTER_MS: u64 = 10_000;
 
-/// How fresh something is; the freshest first.
+/// The age class of a node's data, freshest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Freshness {
-    /// Of now.
     Live,
-    /// Of a moment ago.
     Stale,
-    /// There is nothing, or nothing that still means anything.
+    /// Data is missing or too old to be useful.
     Down,
 }
 
 impl Freshness {
-    /// Of something so old; `None`: there is nothing.
+    /// Classifies an age. `None` means that there is no data.
     pub fn of_age(age_ms: Option<u64>) -> Self {
         match age_ms {
             Some(age) if age < STALE_AFTER_MS => Self::Live,
@@ -30,7 +26,6 @@ impl Freshness {
         }
     }
 
-    /// As it is written: `LIVE`, `STALE`, `DOWN`.
     pub fn word(self) -> &'static str {
         match self {
             Self::Live => "LIVE",

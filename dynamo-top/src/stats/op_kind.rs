@@ -3,7 +3,6 @@
 use serde::Serialize;
 use shared::wire::telemetry::{OperationSample, Sample};
 
-/// Which operations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum OpKind {
@@ -14,7 +13,7 @@ pub enum OpKind {
 }
 
 impl OpKind {
-    /// What of a sample is about these.
+    /// Selects this kind's statistics from a sample.
     pub fn operations(self, sample: &Sample) -> &OperationSample {
         match self {
             Self::Reads => &sample.gets,
@@ -22,7 +21,7 @@ impl OpKind {
         }
     }
 
-    /// Reads or writes.
+    /// Selects this kind's element of a `[reads, writes]` pair.
     pub fn of<T>(self, [reads, writes]: &[T; 2]) -> &T {
         match self {
             Self::Reads => reads,

@@ -5,13 +5,13 @@ use std::time::Instant;
 
 use serde::Serialize;
 
-/// Kernel ticks in a second, as every Linux counts them for programs.
+/// `USER_HZ`, the unit of CPU times in `/proc`.
 const TICKS_PER_S: f64 = 100.0;
 
-/// Bytes of a page of memory.
+/// The memory page size.
 const PAGE_BYTES: u64 = 4_096;
 
-/// Measures from one reading to the next.
+/// Measures usage between consecutive readings.
 #[derive(Debug, Clone)]
 pub struct Meter {
     began: Instant,
@@ -25,7 +25,7 @@ impl Default for Meter {
 }
 
 impl Meter {
-    /// What was taken since the last reading; `None`: this is the first, or the system does not tell.
+    /// Usage since the previous reading; `None` on the first call or if `/proc` is unavailable.
     pub fn read(&mut self) -> Option<ResourceUsage> {
         let now_ms = u64::try_from(self.began.elapsed().as_millis()).ok()?;
         let stat = fs::read_to_string("/proc/self/stat").ok()?;
@@ -34,7 +34,7 @@ impl Meter {
     }
 
     fn measured(&mut self, now_ms: u64, stat: &str, memory: &str) -> Option<ResourceUsage> {
-        // The name of a program may hold anything, so that fields are counted from behind it.
+        // The process name may contain any character, so count fields from its closing parenthesis.
         let fields = stat.rsplit(')').next()?.split_whitespace();
         let ticks = fields.skip(11).take(2).flat_map(str::parse::<u64>).sum();
         let pages: u64 = memory.split_whitespace().nth(1)?.parse().ok()?;
@@ -49,9 +49,8 @@ impl Meter {
 /// This process's CPU and memory usage.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct ResourceUsage {
-    /// Share of one processor core, in percent.
+    /// Relative to one core.
     pub cpu_percent: f64,
-    /// Memory of the process, in bytes.
     pub resident_bytes: u64,
 }
 

@@ -6,10 +6,10 @@ use std::io::{self, Write};
 use crossterm::clipboard::CopyToClipboard;
 use crossterm::queue;
 
-/// Longest text that is handed over; terminals drop longer ones without a word.
+/// Terminals silently drop longer text.
 const LENGTH_MAX_BYTES: usize = 8 * 1024;
 
-/// Asks the terminal to take `text`. Returns what to tell the user.
+/// Sends `text` to the terminal's clipboard, and returns a status message.
 pub fn copy(to: &mut impl Write, text: &str) -> io::Result<String> {
     if text.is_empty() {
         return Ok("nothing to copy".to_owned());

@@ -16,26 +16,26 @@ pub enum Glyphs {
     Braille,
 }
 
-/// One of eight, from the lowest; index 0 is nothing.
+/// Indexed by height in eighths.
 const RISING: [char; 9] = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 const FILLING: [char; 9] = [' ', '▏', '▎', '▍', '▌', '▋', '▊', '▉', '█'];
 const CONSOLE_RISING: [char; 4] = [' ', '_', '▄', '█'];
 const CONSOLE_FILLING: [char; 3] = [' ', '▌', '█'];
 const BRAILLE_RISING: [char; 5] = [' ', '⣀', '⣤', '⣶', '⣿'];
 const SHADES: [char; 5] = [' ', '░', '▒', '▓', '█'];
-// Without the sign of a level line, which would be taken for data.
+// Omits `-`, so that a horizontal line cannot be mistaken for data.
 const ASCII_DENSE: [char; 8] = [' ', '.', ':', '=', '+', '*', '#', '@'];
 const ASCII_RISING: [char; 5] = [' ', '_', '.', '-', '#'];
 
 impl Glyphs {
-    /// What the environment can show; `variable` looks one up. The locale must be UTF-8; the font of the
-    /// Linux console has shades and lines, plain terminals have neither.
+    /// Detects the supported set, reading the environment through `variable`. Anything beyond ASCII needs a
+    /// UTF-8 locale. The Linux console has shades and lines, and basic terminals have neither.
     pub fn detect(variable: impl Fn(&str) -> Option<String>) -> Self {
         let terminal = variable("TERM").unwrap_or_default();
         if matches!(terminal.as_str(), "" | "dumb" | "vt100" | "vt220") {
             return Self::Ascii;
         }
-        // The first of these that is set decides, as POSIX has it.
+        // The first non-empty variable wins, as in POSIX.
         let locale = ["LC_ALL", "LC_CTYPE", "LANG"]
             .iter()
             .find_map(|name| variable(name).filter(|value| !value.is_empty()))
@@ -48,13 +48,13 @@ impl Glyphs {
         }
     }
 
-    /// How much is in a cell, from 0 (nothing) to 1. Anything above nothing shows. Shades also in braille:
-    /// four of them are told apart at a glance, dots are not.
+    /// The glyph for an intensity from 0 to 1. Any positive value is visible. The braille set also uses
+    /// shades, which are easier to distinguish than dot counts.
     pub fn shade(self, level: f64) -> char {
         if self == Self::Ascii { step(&ASCII_DENSE, level) } else { step(&SHADES, level) }
     }
 
-    /// How high a column in one cell is, from 0 to 1. Anything above nothing shows.
+    /// A vertical bar with a height from 0 to 1. Any positive value is visible.
     pub fn rising(self, level: f64) -> char {
         match self {
             Self::Ascii => step(&ASCII_RISING, level),
@@ -64,7 +64,7 @@ impl Glyphs {
         }
     }
 
-    /// A cell of a bar that is filled up to this share from the left.
+    /// One cell of a horizontal bar, filled to `share` from the left.
     pub fn filling(self, share: f64) -> char {
         match self {
             Self::Ascii if share >= 0.5 => '=',
@@ -80,52 +80,50 @@ impl Glyphs {
         }
     }
 
-    /// A bar's part that is over what it should be.
+    /// The part of a bar above the expected value.
     pub fn over(self) -> char {
         self.pick('#', '▓', '▓')
     }
 
-    /// A bar's part that is missing to what it should be.
+    /// The part by which a bar falls short of the expected value.
     pub fn under(self) -> char {
         self.pick('.', '·', '·')
     }
 
-    /// Where a target stands.
+    /// The target marker on a bar.
     pub fn target(self) -> char {
         self.pick('|', '│', '┆')
     }
 
-    /// There is no data.
+    /// Missing data.
     pub fn gap(self) -> char {
         self.pick('x', 'x', '╳')
     }
 
-    /// A line at an objective.
+    /// The latency objective line.
     pub fn objective(self) -> char {
         self.pick('-', '-', '┄')
     }
 
-    /// An upright line.
     pub fn upright(self) -> char {
         self.pick('|', '│', '│')
     }
 
-    /// A level line.
     pub fn level(self) -> char {
         self.pick('-', '─', '─')
     }
 
-    /// Ends of an interval, left and right, and what is between them.
+    /// The left end, right end and fill of an interval.
     pub fn interval(self) -> [char; 3] {
         if self == Self::Ascii { ['[', ']', '-'] } else { ['├', '┤', '─'] }
     }
 
-    /// A cursor that stands upright.
+    /// A vertical cursor.
     pub fn cursor(self) -> char {
         self.pick('^', '│', '┃')
     }
 
-    /// The chosen row.
+    /// The marker of the selected row.
     pub fn chosen(self) -> char {
         self.pick('>', '►', '▶')
     }
@@ -135,12 +133,12 @@ impl Glyphs {
         self.pick('T', '▲', '▲')
     }
 
-    /// A range has fewer live replicas than a quorum wants.
+    /// A range has too few live replicas for a quorum.
     pub fn lost(self) -> char {
         self.pick('!', '!', '●')
     }
 
-    /// A range has only just as many live replicas as a quorum wants.
+    /// A range has exactly a quorum of live replicas.
     pub fn short(self) -> char {
         self.pick('o', '○', '○')
     }
@@ -150,22 +148,20 @@ impl Glyphs {
         self.pick('S', '♦', '◆')
     }
 
-    /// Sorted upwards.
     pub fn ascending(self) -> char {
         self.pick('^', '▲', '▲')
     }
 
-    /// Sorted downwards.
     pub fn descending(self) -> char {
         self.pick('v', '▼', '▼')
     }
 
-    /// Something was cut off here.
+    /// Marks truncated text.
     pub fn cut(self) -> char {
         self.pick('~', '~', '…')
     }
 
-    /// Times: so often.
+    /// The multiplication sign.
     pub fn times(self) -> char {
         self.pick('x', 'x', '×')
     }
@@ -179,7 +175,7 @@ impl Glyphs {
     }
 }
 
-/// The step of `steps` for `level`; the first is for nothing alone.
+/// Picks the glyph for `level`. The first glyph is reserved for zero.
 fn step(steps: &[char], level: f64) -> char {
     if level.is_nan() || level <= 0.0 {
         return steps.first().copied().unwrap_or(' ');

@@ -16,22 +16,20 @@ use crate::tui::glyphs::Glyphs;
 use crate::tui::pane::Pane;
 use crate::tui::widget::footer::Hint;
 
-/// Ends the program in every pane, whatever a file says, so that nobody is locked in.
+/// Quits in every context and cannot be rebound, so the user can always exit.
 const END: Chord = Chord::ctrl('c');
 
-/// Where a key is pressed.
+/// The scope of a binding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Context {
-    /// Wherever nothing nearer binds the key.
+    /// Applies unless a more specific context binds the key.
     Everywhere,
-    /// In this pane.
     Pane(Pane),
-    /// In the help.
+    /// The help overlay.
     Help,
 }
 
 impl Context {
-    /// All of them.
     pub fn all() -> impl Iterator<Item = Self> {
         [Self::Everywhere, Self::Help].into_iter().chain(Pane::all().map(Self::Pane))
     }
@@ -41,7 +39,7 @@ impl Context {
         Pane::named(name).map(Self::Pane).or_else(|| Self::all().find(|context| context.name() == name))
     }
 
-    /// Its name in the file.
+    /// The section name in the key-map file.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Everywhere => "everywhere",
@@ -51,18 +49,15 @@ impl Context {
     }
 }
 
-/// A key, where it works and what it does.
+/// Maps a key to an action within a context.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Binding {
-    /// Where.
     pub context: Context,
-    /// The key.
     pub chord: Chord,
-    /// What it does.
     pub action: Action,
 }
 
-/// All that is bound.
+/// The active key bindings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Keymap {
     bindings: Vec<Binding>,
@@ -75,13 +70,13 @@ impl Default for Keymap {
 }
 
 impl Keymap {
-    /// These, and the key that is always bound: behind the others, as the first is the one that is shown.
+    /// Adds the fixed quit binding. It goes last, because the footer shows an action's first key.
     fn new(mut bindings: Vec<Binding>) -> Self {
         bindings.push(Binding { context: Context::Everywhere, chord: END, action: Action::Quit });
         Self { bindings }
     }
 
-    /// What a key means here; what is bound in the context itself goes before what is bound everywhere.
+    /// Looks up a key. Bindings of `context` take precedence over global ones.
     pub fn action(&self, context: Context, key: KeyEvent) -> Option<Action> {
         let chord = Chord::from(key);
         let bound = |context: Context| {
@@ -90,16 +85,15 @@ impl Keymap {
         bound(context).or_else(|| bound(Context::Everywhere)).map(|binding| binding.action)
     }
 
-    /// All bindings.
     pub fn bindings(&self) -> &[Binding] {
         &self.bindings
     }
 
-    /// The keys that do this here, first of those that are bound in the context itself.
+    /// The keys that trigger `action` in `context`, with context-specific ones first.
     pub fn chords(&self, context: Context, action: Action) -> Vec<Chord> {
         let here =
             self.bindings.iter().filter(|binding| binding.context == context && binding.action == action);
-        // What the context binds otherwise does not do this here.
+        // Skip global bindings that the context shadows.
         let is_free = |binding: &&Binding| {
             !self.bindings.iter().any(|other| other.context == context && other.chord == binding.chord)
         };
@@ -111,8 +105,8 @@ impl Keymap {
             .collect()
     }
 
-    /// What the footer says here, and what a click on it does: the keys of this context among those that work
-    /// everywhere, help last.
+    /// The footer hints and their click actions. Context-specific keys appear among the global ones, and help
+    /// is last.
     pub fn hints(&self, context: Context, glyphs: Glyphs) -> Vec<(Hint, Action)> {
         let here = self.bindings.iter().filter(|binding| binding.context == context);
         let wanted = here.map(|binding| binding.action).filter(|action| *action != Action::Help);
@@ -124,7 +118,7 @@ impl Keymap {
             if said.contains(&action) {
                 continue;
             }
-            // Two directions of one thing share a hint.
+            // Opposite directions share one hint.
             let both = [Some(action), action.pair()].into_iter().flatten();
             let first = both.clone().filter_map(|action| self.chords(context, action).into_iter().next());
             let keys: Vec<String> = first.map(|chord| chord.short(glyphs)).collect();
@@ -136,7 +130,7 @@ impl Keymap {
         hints
     }
 
-    /// What the help says here: a section a context, a line an action: its keys, then what it does.
+    /// The help text: one section per context, with the keys and description of each action.
     pub fn help(&self, context: Context) -> Vec<(String, Vec<(String, &'static str)>)> {
         let mut sections = Vec::new();
         for shown in [context, Context::Everywhere] {
@@ -156,7 +150,7 @@ impl Keymap {
     }
 }
 
-/// `h/l`, but `←→`: between signs nothing is needed.
+/// Joins keys with a slash, as in `h/l`, except for symbols, as in `←→`.
 fn joined(keys: &[String]) -> String {
     let are_signs = keys.iter().all(|key| key.chars().all(|letter| !letter.is_ascii()));
     keys.join(if are_signs { "" } else { "/" })

@@ -7,7 +7,7 @@ use crate::tui::pane::Pane;
 use crate::tui::widget::heatmap::Layout;
 use crate::tui::widget::strip::StripLayout;
 
-/// Areas and what they stand for.
+/// Clickable areas and their targets.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Hits<T> {
     areas: Vec<(Rect, T)>,
@@ -20,51 +20,49 @@ impl<T> Default for Hits<T> {
 }
 
 impl<T> Hits<T> {
-    /// From now on a click into `area` means `target`.
+    /// Registers a clickable area.
     pub fn add(&mut self, area: Rect, target: T) {
         if !area.is_empty() {
             self.areas.push((area, target));
         }
     }
 
-    /// Nothing lies anywhere, for instance since a window was opened over everything.
+    /// Removes all targets, for example when an overlay covers the screen.
     pub fn clear(&mut self) {
         self.areas.clear();
     }
 
-    /// Everything that lies anywhere, in the order in which it was drawn.
+    /// All targets, in drawing order.
     pub fn targets(&self) -> impl Iterator<Item = &T> {
         self.areas.iter().map(|(_, target)| target)
     }
 
-    /// What lies on top there, and where within its area it was hit: columns and rows from the corner.
+    /// The topmost target at a position, and the column and row within its area.
     pub fn at(&self, column: u16, row: u16) -> Option<(&T, (u16, u16))> {
         let hit = self.areas.iter().rev().find(|(area, _)| area.contains(Position::new(column, row)));
         hit.map(|(area, target)| (target, (column - area.x, row - area.y)))
     }
 }
 
-/// What a click hits.
+/// A clickable element.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Target {
-    /// A pane.
     Pane(Pane),
     /// A node, by its address.
     Node(String),
-    /// What a key does.
+    /// A key hint or tab that triggers an action.
     Key(Action),
     /// The heading of a sortable column.
     Heading(usize),
-    /// The strip, laid out so.
+    /// The ring strip.
     Strip(StripLayout),
     /// A heat map.
     Heat {
-        /// How it is laid out.
         plan: Layout,
-        /// How many columns of the axis lie before its first: nothing is known of them.
+        /// The leading axis columns that the heat map omits because they precede all history.
         unknown: usize,
     },
-    /// A line of the pane that is shown.
+    /// A line of the open pane.
     Line(usize),
 }
 

@@ -13,16 +13,13 @@ use crate::tui::widget::paint::{put, shortened, tint, width};
 /// What a prompt asks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PromptKind {
-    /// What names must have in them to be shown.
     Filter,
-    /// A command.
     Command,
-    /// A time.
     Time,
 }
 
 impl PromptKind {
-    /// The sign before the line.
+    /// The character shown before the input.
     pub const fn sign(self) -> char {
         match self {
             Self::Filter => '/',
@@ -32,51 +29,46 @@ impl PromptKind {
     }
 }
 
-/// What a key did to the line.
+/// The result of a key press in the prompt.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Outcome {
-    /// Nothing that anybody must know of.
     Same,
-    /// The text is another; a filter follows it at once.
+    /// The text changed. Filters apply immediately.
     Changed(String),
-    /// Enter: this is meant.
+    /// Submitted with Enter.
     Entered(String),
-    /// Esc, or the last letter was taken back: nothing is meant.
+    /// Dismissed with Esc, or with Backspace on an empty line.
     Cancelled,
 }
 
-/// Something that can be completed.
+/// A completion.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Candidate {
-    /// What is typed.
     pub text: String,
-    /// What it does.
     pub description: String,
 }
 
-/// A line that is being typed.
+/// A single-line editor with completion.
 #[derive(Debug, Clone)]
 pub struct Prompt {
-    /// What is asked for.
     pub ask: PromptKind,
     input: Input,
     candidates: Vec<Candidate>,
-    /// What was typed before a completion took its place, and which of those that fit it is shown.
+    /// While cycling through completions: the original input and the index of the current match.
     completing: Option<(String, usize)>,
 }
 
 impl Prompt {
-    /// Nothing but `text` is typed yet.
+    /// Opens a prompt with `text` as its initial input.
     pub fn open(ask: PromptKind, text: &str, candidates: Vec<Candidate>) -> Self {
         Self { ask, input: Input::new(text.to_owned()), candidates, completing: None }
     }
 
-    /// What is typed.
     pub fn text(&self) -> &str {
         self.input.value()
     }
 
-    /// Those that fit what was typed: those that begin with it first, then those that have it somewhere.
+    /// The matching completions: prefix matches first, then substring matches in the text or description.
     pub fn fitting(&self) -> Vec<&Candidate> {
         let typed = self.completing.as_ref().map_or(self.text(), |(typed, _)| typed).to_lowercase();
         let begins = |candidate: &&Candidate| candidate.text.to_lowercase().starts_with(&typed);
@@ -88,7 +80,7 @@ impl Prompt {
         self.candidates.iter().filter(begins).chain(self.candidates.iter().filter(has)).collect()
     }
 
-    /// A key was pressed.
+    /// Handles a key press.
     pub fn press(&mut self, key: KeyEvent) -> Outcome {
         let has_ctrl = key.modifiers.contains(KeyModifiers::CONTROL);
         match key.code {
@@ -106,7 +98,7 @@ impl Prompt {
         }
     }
 
-    /// Text was pasted; only its first line is taken.
+    /// Inserts the first line of pasted text.
     pub fn paste(&mut self, text: &str) -> Outcome {
         let line = text.lines().next().unwrap_or_default();
         for letter in line.chars().filter(|letter| !letter.is_control()) {
@@ -115,7 +107,7 @@ impl Prompt {
         self.changed()
     }
 
-    /// A command may be cut short as long as only one fits, as in `:q`.
+    /// The text to submit. Expands an unambiguous command prefix, such as `:q`.
     fn meant(&self) -> String {
         let typed = self.text().trim();
         let is_known = self.candidates.iter().any(|candidate| candidate.text == typed);
@@ -148,13 +140,13 @@ impl Prompt {
         Outcome::Changed(self.text().to_owned())
     }
 
-    /// The line, and behind it what could be meant.
+    /// A widget that shows the input followed by its completions.
     pub fn line(&self, skin: Skin) -> PromptLine<'_> {
         PromptLine { prompt: self, skin }
     }
 }
 
-/// What a key does to a line, as in a shell.
+/// Maps readline-style keys to edits.
 fn request(key: KeyEvent) -> Option<InputRequest> {
     let (has_ctrl, has_alt) =
         (key.modifiers.contains(KeyModifiers::CONTROL), key.modifiers.contains(KeyModifiers::ALT));
@@ -185,7 +177,7 @@ fn request(key: KeyEvent) -> Option<InputRequest> {
     })
 }
 
-/// A prompt as it is drawn: one line.
+/// Renders a prompt on one line.
 #[derive(Debug, Clone, Copy)]
 pub struct PromptLine<'a> {
     prompt: &'a Prompt,
@@ -206,7 +198,7 @@ impl Widget for PromptLine<'_> {
         tint(buf, area, (cursor.min(area.width.saturating_sub(1)), 0), self.skin.style(Role::Selected));
         let mut x = end.max(cursor).saturating_add(2);
         let chosen = self.prompt.completing.as_ref().map(|(_, at)| *at);
-        // Of those that went by with Tab the chosen one must stay in sight.
+        // Scroll the completions so that the selected one stays visible.
         let skipped = chosen.unwrap_or(0);
         for (index, candidate) in self.prompt.fitting().iter().enumerate().skip(skipped) {
             let is_chosen = chosen == Some(index);
@@ -224,7 +216,7 @@ impl Widget for PromptLine<'_> {
     }
 }
 
-/// Without its first columns.
+/// Drops the first `columns` display columns of `text`.
 fn skipped(text: &str, columns: usize) -> String {
     let mut gone = 0;
     let is_gone = |letter: &char| {

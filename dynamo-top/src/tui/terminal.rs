@@ -26,16 +26,17 @@ pub use signals::{Interruption, Signals};
 
 use crate::tui::clipboard;
 
-/// Clicks and the wheel are told, in numbers that have no end at 223. Moves are not: each would be an event.
+/// Enables click and wheel reports in SGR encoding, which supports coordinates above 223. Motion is not
+/// reported, to avoid a flood of events.
 const CLICKS: &str = "\u{1b}[?1000h\u{1b}[?1006h";
 
-/// The exit code of a program that panicked, as Rust has it.
+/// Rust's standard exit code for a panic.
 const PANICKED: i32 = 101;
 
-/// Whether the terminal is ours; a panic anywhere must know.
+/// Whether the terminal needs restoring. Global, because the panic hook can run on any thread.
 static IS_TAKEN: AtomicBool = AtomicBool::new(false);
 
-/// Whether the environment says that a screen can be drawn at all; `variable` looks one up.
+/// Whether `TERM` supports a full-screen UI. `variable` reads the environment.
 pub fn is_drawable(variable: impl Fn(&str) -> Option<String>) -> bool {
     !matches!(variable("TERM").as_deref(), None | Some("" | "dumb"))
 }
@@ -50,7 +51,7 @@ impl Write for FrameBuffer {
         Ok(bytes.len())
     }
 
-    /// Nothing leaves before the frame is whole: see [`FrameBuffer::send`].
+    /// Does nothing. [`FrameBuffer::send`] writes the frame once it is complete.
     fn flush(&mut self) -> io::Result<()> {
         Ok(())
     }
@@ -72,13 +73,13 @@ pub struct Screen {
 }
 
 impl Screen {
-    /// Takes the terminal: raw, on its other screen, with the mouse if that is wanted.
+    /// Enters raw mode and the alternate screen, optionally capturing the mouse.
     pub fn take(has_mouse: bool) -> io::Result<Self> {
         restore_on_panic();
         let frame = FrameBuffer::default();
         let terminal = Terminal::new(CrosstermBackend::new(frame.clone()))?;
         let screen = Self { terminal, frame, has_mouse };
-        // What fails half-way is given back as it is dropped.
+        // If this fails partway, `Drop` restores the terminal.
         screen.enter()?;
         Ok(screen)
     }
@@ -91,32 +92,32 @@ impl Screen {
         self.frame.send()
     }
 
-    /// Forgets what was drawn, so that the next frame draws everything.
+    /// Forces the next frame to repaint everything.
     pub fn forget(&mut self) -> io::Result<()> {
-        // `Terminal::clear` would ask for the cursor's place, and whoever reads keys would get the answer.
+        // `Terminal::clear` would query the cursor position, and the input thread would consume the reply.
         let size = self.terminal.size()?;
         self.terminal.resize(Rect::from((Position::ORIGIN, size)))
     }
 
-    /// Asks the terminal to take a text into its clipboard. Returns what to tell the user.
+    /// Sends `text` to the terminal's clipboard, and returns a status message.
     pub fn copy(&self, text: &str) -> io::Result<String> {
         clipboard::copy(&mut io::stdout(), text)
     }
 
-    /// Restores the terminal, stops until the shell continues the program, and takes it again. Returns what
-    /// to tell the user if there is no shell that could: then nothing stops.
+    /// Restores the terminal, suspends the process, and sets the terminal up again on resume. Without job
+    /// control it returns an error message instead of suspending.
     pub fn suspend(&mut self) -> io::Result<Option<&'static str>> {
         if !can_be_continued() {
             return Ok(Some("cannot suspend: not started from a shell with job control"));
         }
         restore()?;
-        // All of the job, since a shell only notices when its leader stops.
+        // Stop the whole process group, because the shell notices only when the leader stops.
         kill_current_process_group(Signal::STOP)?;
         self.resume()?;
         Ok(None)
     }
 
-    /// Takes the terminal again, whatever others did to it meanwhile.
+    /// Sets the terminal up again after another program has used it.
     pub fn resume(&mut self) -> io::Result<()> {
         restore()?;
         self.enter()?;
@@ -133,12 +134,12 @@ impl Screen {
 
 impl Drop for Screen {
     fn drop(&mut self) {
-        // The terminal is gone, or it is as it was.
+        // This fails only if the terminal is gone.
         let _ = restore();
     }
 }
 
-/// Restores the terminal, if it is ours. Tries everything, and says what failed first.
+/// Restores the terminal if it was set up. Attempts every step and returns the first error.
 pub fn restore() -> io::Result<()> {
     if !IS_TAKEN.swap(false, Ordering::SeqCst) {
         return Ok(());
@@ -157,8 +158,8 @@ pub fn restore() -> io::Result<()> {
     shown.and(cooked).and(flushed)
 }
 
-/// A panic in any thread ends the program: a screen that looks alive and is not would be worse. What it says
-/// is written where it can be read, on the terminal as it was.
+/// Installs a hook that restores the terminal so that the panic message is readable, then exits. A panic on
+/// any thread is fatal, because a dashboard that only appears to be live would mislead.
 fn restore_on_panic() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
@@ -174,7 +175,7 @@ fn restore_on_panic() {
     });
 }
 
-/// The group of a session's leader has nobody above it that could continue it.
+/// The session leader's process group has no parent shell to resume it.
 fn can_be_continued() -> bool {
     getsid(None).is_ok_and(|session| session != getpgrp())
 }

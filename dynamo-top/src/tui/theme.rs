@@ -35,7 +35,7 @@ pub enum Depth {
 }
 
 impl Depth {
-    /// What the environment says: `NO_COLOR`, `COLORTERM` and `TERM`; `variable` looks one up.
+    /// Detects the depth from `NO_COLOR`, `COLORTERM` and `TERM`, read through `variable`.
     pub fn detect(variable: impl Fn(&str) -> Option<String>) -> Self {
         let terminal = variable("TERM").unwrap_or_default();
         if !has_colour(true, &variable) {
@@ -50,40 +50,39 @@ impl Depth {
     }
 }
 
-/// What something means.
+/// The semantic role of an element, which determines its style.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub enum Role {
     /// Plain text.
     #[default]
     Text,
-    /// Of lesser weight: headings of columns, axes, units.
+    /// Secondary text: column headings, axes and units.
     Dim,
     /// A pane's title.
     Title,
-    /// The title of the pane that has the keys.
+    /// The title of the focused pane.
     Focus,
-    /// As it should be.
+    /// Healthy.
     Good,
-    /// Somebody should look at it.
+    /// Needs attention.
     Warn,
-    /// Somebody should do something.
+    /// Needs action.
     Bad,
-    /// A key that can be pressed, a command that can be copied.
+    /// Keys and copyable commands.
     Accent,
-    /// Under the cursor, or the chosen row.
+    /// The cursor or the selected row.
     Selected,
-    /// The objective.
+    /// The latency objective.
     Objective,
-    /// Something is being moved.
+    /// Data being moved.
     Transfer,
-    /// Where there is no data.
+    /// Missing data.
     Gap,
-    /// What it is compared with.
+    /// Baseline values.
     Baseline,
 }
 
 impl Role {
-    /// All of them.
     pub const ALL: [Self; 13] = [
         Self::Text,
         Self::Dim,
@@ -114,17 +113,14 @@ impl Role {
     }
 }
 
-/// The colours of one screen.
+/// A colour scheme at the terminal's colour depth.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Theme {
-    /// For which eyes.
     pub scheme: Scheme,
-    /// Of how many colours.
     pub depth: Depth,
 }
 
 impl Theme {
-    /// How something of this meaning looks.
     pub fn style(self, role: Role) -> Style {
         let style = Style::new().add_modifier(self.modifier(role));
         match self.colour(role) {
@@ -133,8 +129,7 @@ impl Theme {
         }
     }
 
-    /// How much heat looks: zero is the coldest that is anything at all, one the hottest. What is beyond is
-    /// taken as the nearer end.
+    /// The style for an intensity, clamped to the range from 0 (coldest visible) to 1 (hottest).
     pub fn heat(self, level: f64) -> Style {
         let level = if level.is_nan() { 0.0 } else { level.clamp(0.0, 1.0) };
         match self.depth {
@@ -146,12 +141,11 @@ impl Theme {
         }
     }
 
-    /// Mono has only modifiers to tell things apart.
+    /// Monochrome relies on modifiers alone to distinguish roles.
     fn modifier(self, role: Role) -> Modifier {
         match (self.depth, role) {
             (Depth::Mono, Role::Warn | Role::Accent) => Modifier::BOLD,
-            // Some terminals draw what is dim on a light background so light that it is gone; there it has a
-            // colour.
+            // Use a colour instead: some terminals make dim text invisible on a light background.
             (Depth::Indexed | Depth::Truecolor, Role::Dim | Role::Gap) => Modifier::empty(),
             _ => role.modifier(),
         }

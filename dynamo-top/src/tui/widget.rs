@@ -17,17 +17,14 @@ use ratatui::style::Style;
 use crate::tui::glyphs::Glyphs;
 use crate::tui::theme::{Role, Theme};
 
-/// With which characters and colours something is drawn.
+/// The glyph set and theme used for drawing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Skin {
-    /// The characters.
     pub glyphs: Glyphs,
-    /// The colours.
     pub theme: Theme,
 }
 
 impl Skin {
-    /// The style for a meaning.
     pub fn style(self, role: Role) -> Style {
         self.theme.style(role)
     }

@@ -14,30 +14,26 @@ use crate::tui::widget::Skin;
 use crate::tui::widget::paint::{fit, put, shortened, width};
 use crate::tui::widget::table::{Cell, Column, Hit, Sort, Table};
 
-/// What panes are drawn on.
+/// The inputs and outputs of drawing one frame.
 #[derive(Debug)]
 pub struct Canvas<'a> {
-    /// What is shown.
     pub model: &'a Model,
-    /// What has been chosen.
     pub ui: &'a Ui,
-    /// Where times are told.
+    /// The time zone for display.
     pub zone: &'a TimeZone,
-    /// How a `dynamo-ctl` command for this cluster begins.
+    /// The prefix of `dynamo-ctl` commands for this cluster.
     pub ctl: &'a str,
     /// The `dynamo-ctl` command that shows the same as the focused pane.
     pub command: &'a str,
-    /// With what it is drawn.
     pub skin: Skin,
-    /// Where to.
     pub buf: &'a mut Buffer,
-    /// What lies where.
+    /// Collects the click targets.
     pub hits: &'a mut Hits<Target>,
 }
 
 impl Canvas<'_> {
-    /// A line with a pane's title, what is said beside it, and what its right end says: the command for what
-    /// is shown, where nothing else is and the pane has the keys. The area below it is handed back.
+    /// Draws a pane's title bar and returns the area below. If `right` is empty and the pane has focus, the
+    /// right end shows the equivalent command.
     pub fn title(&mut self, area: Rect, pane: Pane, name: &str, description: &str, right: &str) -> Rect {
         self.hits.add(area, Target::Pane(pane));
         if area.is_empty() {
@@ -63,14 +59,14 @@ impl Canvas<'_> {
         below(area, 1)
     }
 
-    /// A line of words; the area below it is handed back.
+    /// Draws a line of text and returns the area below.
     pub fn line(&mut self, area: Rect, text: &str, role: Role) -> Rect {
         let text = shortened(text, area.width, self.skin.glyphs.cut());
         put(self.buf, area, (0, 0), &text, self.skin.style(role));
         below(area, 1)
     }
 
-    /// A table, with a place for the mouse for each row; `chosen` is the chosen row.
+    /// Draws a table and registers its rows and headings as click targets.
     pub fn table(
         &mut self,
         area: Rect,
@@ -89,19 +85,19 @@ impl Canvas<'_> {
     }
 }
 
-/// What is left of an area below so many rows.
+/// The area without its first `rows` rows.
 pub fn below(area: Rect, rows: u16) -> Rect {
     let rows = rows.min(area.height);
     Rect { y: area.y + rows, height: area.height - rows, ..area }
 }
 
-/// The first rows of an area, and what is below them.
+/// Splits an area after `rows` rows.
 pub fn split(area: Rect, rows: u16) -> (Rect, Rect) {
     let rows = rows.min(area.height);
     (Rect { height: rows, ..area }, below(area, rows))
 }
 
-/// The left columns of an area, and what is right of them and a blank.
+/// Splits an area after `columns` columns, leaving a one-column gap.
 pub fn split_left(area: Rect, columns: u16) -> (Rect, Rect) {
     let columns = columns.min(area.width);
     let right = (columns + 1).min(area.width);
@@ -109,7 +105,7 @@ pub fn split_left(area: Rect, columns: u16) -> (Rect, Rect) {
     (left, Rect { x: area.x + right, width: area.width - right, ..area })
 }
 
-/// How many rows so many things take.
+/// Converts an item count to a height.
 pub fn rows(count: usize) -> u16 {
     fit(count)
 }

@@ -11,7 +11,7 @@ use crate::tui::pane::Pane;
 use crate::tui::theme::Role;
 use crate::tui::widget::table::{Cell, Column, Hit};
 
-/// Where it is narrow the words give way first: what happened, and to whom, stands before them.
+/// On a narrow screen, the detail column is dropped before the event type and node.
 const COLUMNS: [Column; 4] = [
     Column::words("TIME", 14, 14),
     Column::words("TYPE", 7, 8),
@@ -19,7 +19,7 @@ const COLUMNS: [Column; 4] = [
     Column::words("DETAIL", 6, 200).drop_order(2),
 ];
 
-/// What passes the filter.
+/// The events that match the filter.
 pub fn shown<'a>(model: &'a Model, ui: &Ui) -> impl Iterator<Item = &'a EventRow> {
     model.events.iter().filter(move |event| {
         ui.passes(&event.text)
@@ -28,7 +28,7 @@ pub fn shown<'a>(model: &'a Model, ui: &Ui) -> impl Iterator<Item = &'a EventRow
     })
 }
 
-/// The table with its title.
+/// Draws the titled table.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let rest = canvas.title(area, Pane::Events, "EVENTS", "", "");
     let rows: Vec<Vec<Cell>> = shown(canvas.model, canvas.ui).map(|event| row(canvas, event)).collect();

@@ -12,13 +12,13 @@ use crate::tui::widget::paint::{fit, tint, width};
 
 type StyledText = (String, Role);
 
-/// What passes the filter.
+/// The findings that match the filter.
 pub fn shown<'a>(model: &'a Model, ui: &Ui) -> impl Iterator<Item = &'a Finding> {
     model.findings.iter().filter(|finding| ui.passes_any([finding.text.as_str(), finding.code]))
 }
 
-/// Draws the banner, and hands back the area below it. Warnings take space from the charts; notes only use
-/// what is reserved.
+/// Draws the banner and returns the area below. Warnings take space from the charts, but notes use only the
+/// reserved rows.
 pub fn draw_banner(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
     let reserved = match area.height {
         0..=2 => return area,
@@ -39,7 +39,7 @@ pub fn draw_banner(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
             (texts.chain(steps(cause, area.width)).collect(), room - 1)
         };
         if lines.is_empty() && more.len() > limit {
-            // Half a command is worse than none.
+            // Omit a command rather than truncate it.
             more = headline(cause, area.width).into_iter().take(limit).collect();
             left_out += group.len();
         } else if left_out > 0 || lines.len() + more.len() > limit {
@@ -59,7 +59,7 @@ pub fn draw_banner(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
     below(area, height)
 }
 
-/// The pane alone. The chosen finding shows its evidence.
+/// Draws the full-screen pane, with evidence for the selected finding.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let (found, passing) = (canvas.model.findings.len(), shown(canvas.model, canvas.ui).count());
     let of_all = if passing < found { format!(" of {found}") } else { String::new() };
@@ -113,7 +113,7 @@ fn headline(finding: &Finding, columns: u16) -> Vec<StyledText> {
     wrapped(&lead, &finding.text, columns, role(finding.severity))
 }
 
-/// A command that is too long goes on after a backslash, so that it can be pasted as it stands.
+/// Wraps long commands with a trailing backslash, so that they can be pasted unchanged.
 fn steps(finding: &Finding, columns: u16) -> impl Iterator<Item = StyledText> {
     finding.steps.iter().flat_map(move |step| {
         let pieces = pieces(&format!("   {step}"), columns.saturating_sub(1));
@@ -133,7 +133,7 @@ fn wrapped(lead: &str, text: &str, columns: u16, role: Role) -> Vec<StyledText> 
         .collect()
 }
 
-/// Cuts text into pieces of at most so many columns, after a space where there is one. No character is lost.
+/// Wraps text to `columns`, breaking after a space if possible. Preserves every character.
 pub(super) fn pieces(text: &str, columns: u16) -> Vec<String> {
     let (mut pieces, mut piece) = (Vec::new(), String::new());
     for letter in text.chars() {
@@ -149,7 +149,7 @@ pub(super) fn pieces(text: &str, columns: u16) -> Vec<String> {
     pieces
 }
 
-/// A sign for how bad something is, so that it is told without colour.
+/// A symbol that conveys severity without colour.
 pub fn sign(severity: Severity) -> char {
     match severity {
         Severity::Critical => '!',
@@ -158,7 +158,6 @@ pub fn sign(severity: Severity) -> char {
     }
 }
 
-/// How something so bad looks.
 pub fn role(severity: Severity) -> Role {
     match severity {
         Severity::Critical => Role::Bad,

@@ -11,17 +11,17 @@ use crate::tui::theme::Role;
 use crate::tui::widget::paint::{put, shortened, width};
 use crate::view::canvas::Canvas;
 
-/// So much of a filter is shown, so that it does not push out what it filters.
+/// Longer filters are truncated, to leave room for the rest of the header.
 const FILTER_WIDTH_MAX: u16 = 16;
 
-/// A piece of the first line: what stays longest has the smallest number.
+/// A header segment: its drop order (highest first), text and role.
 type Piece = (u8, String, Role);
 
-/// Draws the first lines, and hands back the area below them.
+/// Draws the header and banner, and returns the area below.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) -> Rect {
     let (first, rest) = split(area, 1);
     draw_first(canvas, first);
-    // With a pane of their own they need no lines.
+    // The findings pane makes the banner redundant.
     if canvas.ui.pane == Pane::Findings { rest } else { super::findings::draw_banner(canvas, rest) }
 }
 
@@ -65,7 +65,7 @@ fn pieces(canvas: &Canvas<'_>) -> Vec<Piece> {
     let ops = head.gets_per_s.zip(head.puts_per_s);
     if let Some((gets, puts)) = ops {
         let (gets, puts) = (text::amount(Some(gets)), text::amount(Some(puts)));
-        // Of one width, so that what stands beside them does not come and go with every digit.
+        // Use a fixed width, so that other segments do not flicker as the numbers change.
         pieces.push((4, format!("{gets:>4} get/s {puts:>4} put/s"), Role::Text));
     }
     if let Some(rate) = head.failures_per_s.filter(|rate| *rate > 0.0) {
@@ -86,7 +86,7 @@ fn pieces(canvas: &Canvas<'_>) -> Vec<Piece> {
     pieces
 }
 
-/// Whether what is shown is of now, and of which moment it is.
+/// The segment that shows the mode, with the displayed time or the age of the data.
 fn clock(canvas: &Canvas<'_>) -> Piece {
     let head = &canvas.model.head;
     let time =

@@ -7,7 +7,7 @@ use super::canvas::Canvas;
 use crate::tui::keymap::{Context, Keymap};
 use crate::tui::widget::help::Help;
 
-/// What the signs mean, where they are not told beside them.
+/// Explains the symbols that have no inline legend.
 const SIGNS: [&str; 12] = [
     "ST       U up, S stale (3 s), D down (10 s), ? unknown;",
     "         then N normal, C catching up (repair), J joining,",
@@ -23,7 +23,7 @@ const SIGNS: [&str; 12] = [
     "         P staged, C committed, E operation ended",
 ];
 
-/// Draws it over everything.
+/// Draws the overlay on top of the current pane.
 pub fn draw(canvas: &mut Canvas<'_>, keymap: &Keymap, area: Rect) {
     canvas.hits.clear();
     let sections = keymap.help(Context::Pane(canvas.ui.pane));

@@ -20,10 +20,10 @@ use crate::tui::widget::heatmap::{Bucket, Cursor, Heatmap, Mark, Tick};
 use crate::tui::widget::paint::number;
 use crate::tui::widget::ranks::{Decider, Rank, Ranks};
 
-/// Columns between two times on the axis.
+/// The spacing of time labels.
 const TICK_COLUMNS: usize = 15;
 
-/// The pane alone.
+/// Draws the full-screen pane.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let area = super::conditional::draw(canvas, area, 5);
     let (first, second) = match canvas.ui.kind {
@@ -47,7 +47,7 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     }
 }
 
-/// One heat map with its title.
+/// Draws one titled heat map.
 pub fn section(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
     let latency = canvas.model.latency(kind);
     let reads_out = readout(canvas, area, latency);
@@ -64,7 +64,7 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
     });
 }
 
-/// What the cursor reads out; `None`: there is no cursor.
+/// Describes the cell under the cursor, if there is one.
 fn readout(canvas: &mut Canvas<'_>, area: Rect, latency: &Latency) -> Option<String> {
     let row = canvas.ui.row.filter(|_| canvas.ui.focused() == Pane::Latency)?;
     let inner = super::canvas::below(area, 1);
@@ -103,7 +103,7 @@ fn with_map(canvas: &mut Canvas<'_>, latency: &Latency, draw: impl FnOnce(&mut C
     let unknown = canvas.model.axis.unknown;
     let columns: Vec<Option<&[Bucket]>> = buckets.iter().skip(unknown).map(Option::as_deref).collect();
     let mut markers: Vec<&Marker> = canvas.model.axis.markers.iter().collect();
-    // Where two share a column the last is seen: that a node is up again says more than that it started.
+    // The last marker drawn in a column wins. Draw starts first, since "up" is more informative.
     markers.sort_by_key(|marker| marker.kind != MarkerKind::Start);
     let mark = |marker: &Marker| {
         let column = marker.column.checked_sub(unknown)?;
@@ -142,7 +142,7 @@ fn role(kind: MarkerKind) -> Role {
     }
 }
 
-/// Times under the columns, so that the newest column has one.
+/// Time labels, spaced back from the newest column.
 fn ticks(canvas: &Canvas<'_>, axis: &Axis, unknown: usize) -> Vec<Tick> {
     let newest = axis.columns.saturating_sub(1);
     let places = (0..=newest).rev().skip(8).step_by(TICK_COLUMNS);
@@ -155,7 +155,7 @@ fn ticks(canvas: &Canvas<'_>, axis: &Axis, unknown: usize) -> Vec<Tick> {
     ticks
 }
 
-/// Ranks of acknowledgements, and who decided, with their title.
+/// Draws acknowledgement latency by rank and each replica's share of completed quorums.
 pub fn ranks(canvas: &mut Canvas<'_>, area: Rect, kind: OpKind) {
     let name = match kind {
         OpKind::Reads => "READ RESPONSES",

@@ -20,7 +20,6 @@ use crate::tui::widget::table::{Cell, Column, Hit, order};
 /// A table with its title and notes.
 #[derive(Debug, Default)]
 pub struct Listing {
-    /// The pane's title.
     pub title: &'static str,
     /// Shown beside the title.
     pub description: String,

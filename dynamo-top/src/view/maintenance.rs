@@ -32,7 +32,7 @@ pub fn shown<'a>(model: &'a Model, ui: &Ui) -> impl Iterator<Item = &'a HintRow>
     model.maintenance.hints.iter().filter(|hint| ui.passes_any([hint.keeper.as_str(), hint.owner.as_str()]))
 }
 
-/// The pane alone.
+/// Draws the full-screen pane.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let (left, right) = split_left(area, if area.width >= 70 { area.width * 3 / 5 } else { area.width });
     let (hints, comparisons) = split(left, left.height / 2);

@@ -13,7 +13,7 @@ use crate::tui::theme::Role;
 use crate::tui::widget::matrix::{Cell, Matrix, Shade};
 use crate::tui::widget::paint::number;
 
-/// The pane alone.
+/// Draws the full-screen pane.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let wanted = rows(canvas.model.matrix.names.len() + 2);
     let of_answers = if area.height >= wanted.saturating_mul(2) { wanted } else { area.height };
@@ -60,7 +60,8 @@ fn answers(canvas: &mut Canvas<'_>, area: Rect) {
     (&matrix).render(rest, canvas.buf);
 }
 
-/// The colour follows this, so that a distant replica does not look slow.
+/// The p99 minus the round trip between zones. Cells are coloured by it, so that a distant replica does not
+/// look slow.
 fn net_p99_us(cell: &PairStats) -> u64 {
     cell.p99_us.unwrap_or(0).saturating_sub(cell.distance_us.unwrap_or(0))
 }
@@ -69,7 +70,7 @@ fn shown(cell: Option<PairStats>, slowest_us: u64) -> Cell {
     let Some(p99_us) = cell.and_then(|cell| cell.p99_us) else {
         return Cell { text: "-".to_owned(), shade: Shade::Role(Role::Dim) };
     };
-    // Times lie orders of magnitude apart.
+    // Use a log scale, because latencies span orders of magnitude.
     let level = number(cell.as_ref().map_or(0, net_p99_us)).ln_1p() / number(slowest_us).ln_1p();
     Cell { text: text::millis(Some(p99_us)), shade: Shade::Heat(level) }
 }

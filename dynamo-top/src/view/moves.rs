@@ -25,7 +25,7 @@ const TRANSFERS: [Column; 8] = [
     Column::words("REASON", 10, 60).drop_order(4),
 ];
 
-/// How many operations that are over are told of.
+/// The number of finished operations shown.
 const OVER_MAX: usize = 5;
 
 /// The transfers that pass the filter.
@@ -37,7 +37,7 @@ pub fn shown<'a>(model: &'a Model, ui: &Ui) -> impl Iterator<Item = &'a Transfer
     model.moves.transfers.iter().filter(passes)
 }
 
-/// The command for what is under way.
+/// The `dynamo-ctl` arguments for the running operation or staged plan.
 pub fn command(model: &Model) -> String {
     match model.moves.running() {
         Some(operation) => format!("op wait {}", operation.id),
@@ -46,7 +46,7 @@ pub fn command(model: &Model) -> String {
     }
 }
 
-/// Plan, operations and transfers with their title.
+/// Draws the staged plan, operations and transfers.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let moves = &canvas.model.moves;
     let rate = moves.bytes_per_s.filter(|rate| *rate > 0.0);

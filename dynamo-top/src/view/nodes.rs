@@ -15,7 +15,7 @@ use crate::tui::widget::bullet::{Amounts, Bullet};
 use crate::tui::widget::paint::width;
 use crate::tui::widget::table::{Cell, Column, Content, Hit, order};
 
-/// The pane alone: the table, the legend, and everything of the chosen node.
+/// Draws the full-screen pane: the table, its legend and the selected node's details.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let chosen = chosen(canvas.model, canvas.ui);
     let of_chosen = if area.height >= 16 && chosen.is_some() { 5 } else { 0 };
@@ -30,12 +30,12 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     }
 }
 
-/// The chosen node. It is known by its address, as it may have no name yet.
+/// The selected node, identified by address because its name may be unknown.
 pub fn chosen<'a>(model: &'a Model, ui: &Ui) -> Option<&'a NodeRow> {
     model.nodes.rows.iter().find(|row| Some(&row.address) == ui.node.as_ref())
 }
 
-/// The table with its title.
+/// Draws the titled table.
 pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     let nodes = &canvas.model.nodes;
     let skew = nodes.skew.map(|skew| format!("load skew {skew:.2} (max/mean)")).unwrap_or_default();
@@ -44,7 +44,7 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
         us => format!("{} zones, RTT {}  {skew}", canvas.model.topology.zones.len(), text::latency(Some(us))),
     };
     let legend = if area.width >= 100 { Bullet::legend(canvas.skin) } else { String::new() };
-    // Where there is only space for rows, there is no title.
+    // Omit the title if only the rows fit.
     let rest = if area.height >= 3 {
         canvas.title(area, Pane::Nodes, "NODES", skew.trim_end(), &legend)
     } else {
@@ -64,7 +64,7 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     }
     let mut columns = columns(&shown, rest.width);
     if canvas.ui.pane == Pane::Nodes {
-        // The overview favours load; the pane of its own favours resources.
+        // The overview prioritizes load columns, and the full-screen pane prioritizes resources.
         for column in &mut columns {
             match column.title {
                 "fail/s" | "DISK" | "FREE" | "MEM" | "UPTIME" => column.drop_order = 2,
@@ -92,8 +92,8 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     });
 }
 
-/// The nodes that are shown, in their order: unless it is asked for another, by zone and name, and who is down before
-/// all others, so that they are seen where not all have space.
+/// The visible nodes in display order. The default is by zone and name, with down nodes first so that they
+/// stay visible in a truncated table.
 pub fn ordered<'a>(model: &'a Model, ui: &Ui) -> Vec<&'a NodeRow> {
     let mut passing: Vec<&NodeRow> = model.nodes.rows.iter().filter(|row| passes(row, ui)).collect();
     let Some(sort) = ui.sort else {
@@ -105,8 +105,8 @@ pub fn ordered<'a>(model: &'a Model, ui: &Ui) -> Vec<&'a NodeRow> {
     order(&rows, sort).into_iter().filter_map(|place| passing.get(place).copied()).collect()
 }
 
-/// The columns, the first as wide as the longest name, if there is still space for the state: names and
-/// addresses often differ in their ends only.
+/// Widens the name column to the longest name if the state still fits, because names and addresses often
+/// differ only at the end.
 fn columns(rows: &[&NodeRow], room: u16) -> [Column; 20] {
     let mut columns = NODE_COLUMNS;
     let [name, ..] = &mut columns;
@@ -119,7 +119,7 @@ fn passes(row: &NodeRow, ui: &Ui) -> bool {
     ui.passes(&row.name) || ui.passes(&row.address) || row.zone.as_ref().is_some_and(|zone| ui.passes(zone))
 }
 
-/// The share at which a bar is full: a little more than the most that anybody has.
+/// The full-scale value of the bars: slightly above the largest share.
 fn full(model: &Model) -> f64 {
     let shares = model.nodes.rows.iter().flat_map(|row| [row.owned_share, row.load_share, row.target_share]);
     shares.flatten().fold(0.0, f64::max) * 1.1
@@ -192,7 +192,7 @@ fn state_role(row: &NodeRow) -> Role {
     }
 }
 
-/// How bad a state is, for sorting.
+/// The sort key of the state column. Higher is worse.
 fn badness(row: &NodeRow) -> f64 {
     match row.freshness {
         Some(Freshness::Live) if row.state.ends_with('N') => 0.0,

@@ -7,22 +7,21 @@ use super::canvas::{Canvas, rows, split, split_left};
 use super::{events, latency, moves, nodes, ring, zones};
 use crate::stats::op_kind::OpKind;
 
-/// From this width on there are two columns, if it is also high.
+/// The minimum width for the two-column layout.
 const TWO_COLUMNS_WIDTH: u16 = 140;
 
-/// From this height on there are two columns, if it is also wide.
+/// The minimum height for the two-column layout.
 const TWO_COLUMNS_HEIGHT: u16 = 26;
 
-/// Lower than this there are only the nodes.
+/// Below this height, only the node table is shown.
 const HEIGHT_OF_TWO: u16 = 9;
 
-/// Lower than this there is no ring.
+/// Below this height, the ring is omitted.
 const HEIGHT_OF_THREE: u16 = 15;
 
 /// The zones leave the heat map at least this many rows.
 const HEIGHT_OF_LATENCY: u16 = 10;
 
-/// Draws everything.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let area = super::conditional::draw(canvas, area, HEIGHT_OF_THREE);
     if area.width >= TWO_COLUMNS_WIDTH && area.height >= TWO_COLUMNS_HEIGHT {
@@ -30,7 +29,7 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     }
     let spare = area.height.saturating_sub(rows(2 * canvas.model.moves.background.len()));
     let area = if spare >= HEIGHT_OF_THREE { moves::background(canvas, area) } else { area };
-    // A title, a line of headings, the nodes.
+    // One row per node, plus the title and headings.
     let wanted = rows(canvas.model.nodes.rows.len()).saturating_add(2);
     if area.height < HEIGHT_OF_TWO {
         return nodes::section(canvas, area);

@@ -13,7 +13,7 @@ use crate::tui::pane::Pane;
 use crate::tui::widget::strip::{Cell, Marks, Strip};
 use crate::tui::widget::table::{Cell as TableCell, Column};
 
-/// How dark the median is shaded.
+/// The shade of the median load.
 const USUAL: f64 = 0.375;
 
 const KEYS: [Column; 7] = [
@@ -26,7 +26,7 @@ const KEYS: [Column; 7] = [
     Column::words("REPLICAS", 8, 40).drop_order(1),
 ];
 
-/// The pane alone.
+/// Draws the full-screen pane.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect) {
     let passes = |key: &&HotKey| {
         let owners = key.owners.iter().map(String::as_str);
@@ -55,7 +55,7 @@ fn key(key: &HotKey) -> Vec<TableCell> {
     ]
 }
 
-/// The strip with its title.
+/// Draws the titled strip.
 pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     let ring = &canvas.model.ring;
     let shade = if canvas.ui.by_bytes { "B/s" } else { "op/s" };
@@ -70,7 +70,7 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     let cells = cells(canvas.model, canvas.ui);
     let is_focused = canvas.ui.focused() == Pane::Ring;
     let notes = notes(canvas.model);
-    // Without a cursor the line below says what stands out.
+    // Without a cursor, the readout shows the hot range or other anomalies.
     let readout = match &ring.hottest {
         _ if is_focused => readout(canvas.model, canvas.ui.range),
         Some(hot) => readout(canvas.model, usize::from(hot.range)),
@@ -90,15 +90,15 @@ pub fn section(canvas: &mut Canvas<'_>, area: Rect) {
     }
 }
 
-/// The command for the range under the cursor: for the hottest key in it, if one is known.
+/// The `dynamo-ctl` arguments for the selected range, or for its hottest key if known.
 pub fn command(model: &Model, ui: &Ui) -> String {
     let key = model.ring.keys.iter().find(|key| usize::from(key.range) == ui.range);
     key.map_or_else(|| "ring show".to_owned(), |key| key.command.clone())
 }
 
-/// How dark a load is shaded beside the median of those ranges that have any: a shade for each doubling, the
-/// median in the middle of the second, the darkest from three times the median on. By shares of the greatest,
-/// one hot range would pale all others.
+/// Shades a load relative to the median of non-idle ranges, one shade per doubling. The median is in the
+/// middle of the second shade, and the darkest starts at three times the median. Scaling to the maximum would
+/// let one hot range wash out the rest.
 fn shade(load: f64, median: f64) -> f64 {
     if load > 0.0 && median > 0.0 { (USUAL + 0.25 * (load / median).log2()).clamp(0.001, 1.0) } else { 0.0 }
 }
@@ -118,12 +118,12 @@ fn cells(model: &Model, ui: &Ui) -> Vec<Cell> {
     model.ring.ranges.iter().map(shown).collect()
 }
 
-/// What is drawn of a mark, where few ranges have lost their quorum or not, and few are about to or not. What
-/// holds for most of the ring is told beside it: as marks it would hide the load.
+/// The markers to draw for a range. A quorum problem that affects most of the ring is reported in a note
+/// instead, because its markers would hide the load.
 fn marks(mark: Option<Mark>, [lost_are_rare, short_are_rare]: [bool; 2]) -> Marks {
     Marks {
         no_quorum: mark == Some(Mark::NoQuorum) && lost_are_rare,
-        // While the worst has no marks, these would be taken for the worst.
+        // If lost quorums are not marked, these would be mistaken for the worst ranges.
         short_quorum: mark == Some(Mark::ShortQuorum) && short_are_rare && lost_are_rare,
         transfer: mark == Some(Mark::Transfer),
         siblings: mark == Some(Mark::Siblings),

@@ -1,4 +1,4 @@
-//! Draws the line that names every pane and its key.
+//! Draws the tab bar, which lists each pane and its key.
 
 use ratatui::layout::Rect;
 
@@ -9,18 +9,17 @@ use crate::tui::pane::Pane;
 use crate::tui::theme::Role;
 use crate::tui::widget::paint::{put, width};
 
-/// From this width on, names are spelled out.
+/// The minimum width for unabbreviated names.
 const FULL_NAMES: u16 = 102;
 
-/// From this width on, keys stand apart from names.
+/// The minimum width for a space between key and name.
 const SPACED: u16 = 130;
 
-/// Whether a screen has space for the line.
+/// Whether the screen has space for the tab bar.
 pub fn fits(area: Rect) -> bool {
     area.width >= 79 && area.height >= 20
 }
 
-/// Draws the line.
 pub fn draw(canvas: &mut Canvas<'_>, keymap: &Keymap, area: Rect) {
     let gap = if area.width >= SPACED { " " } else { "" };
     let mut x = 0;

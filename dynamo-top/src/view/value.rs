@@ -1,4 +1,4 @@
-//! A typed table cell, formatted for people or for programs.
+//! A typed table cell, formatted for display or for CSV.
 
 use dynamo_client::shell::printable;
 
@@ -8,13 +8,12 @@ use crate::tui::widget::paint::number;
 /// The content of a cell. `None` is unknown.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Value {
-    /// Text.
     Text(String),
     /// A stable id for CSV, and its label for tables.
     Labelled(&'static str, &'static str),
     /// Per second.
     Rate(Option<f64>),
-    /// A fraction of one.
+    /// From 0 to 1.
     Share(Option<f64>),
     /// A number that tables round.
     Count(Option<u64>),
@@ -36,7 +35,7 @@ impl Value {
         Self::Text(printable(text))
     }
 
-    /// The same, or an empty cell.
+    /// Like [`Self::text`], with an empty cell for `None`.
     pub fn optional(text: Option<&str>) -> Self {
         Self::text(text.unwrap_or_default())
     }
@@ -47,7 +46,7 @@ impl Value {
         if self.sort_key().is_some() { self } else { Self::Unset }
     }
 
-    /// Its number, if it has one.
+    /// The numeric value, if any.
     pub fn sort_key(&self) -> Option<f64> {
         match self {
             Self::Text(_) | Self::Labelled(..) | Self::Unset => None,
@@ -57,7 +56,7 @@ impl Value {
         }
     }
 
-    /// For people.
+    /// Formats the value for display.
     pub fn human(&self) -> String {
         match self {
             Self::Text(text) => printable(text),
@@ -73,7 +72,7 @@ impl Value {
         }
     }
 
-    /// For programs.
+    /// Formats the value for CSV.
     pub fn machine(&self) -> String {
         match self {
             Self::Text(text) if text.contains(['"', ',', '\n', '\r']) => {

@@ -1,5 +1,5 @@
-//! A terminal without anybody before it: a program runs in it, keys are pressed, and what is on the screen is looked at.
-//! It waits for what should be there, and never for a while.
+//! Runs a program in a pseudo-terminal, sends it keys and inspects the screen. Waits are for conditions,
+//! never fixed delays.
 
 use std::io::{Read, Write};
 use std::process::Command;
@@ -9,21 +9,21 @@ use std::time::{Duration, Instant};
 
 use portable_pty::{Child, CommandBuilder, ExitStatus, MasterPty, PtySize, native_pty_system};
 
-/// How long a program gets for what normally takes less than a second. Generous: it is only reached by a failure.
+/// Generous, because only a failing test reaches it. Waits normally take under a second.
 const PATIENCE: Duration = Duration::from_mins(1);
 
-/// Begin and end of a frame that is shown at once.
+/// The delimiters of a synchronized update.
 pub(crate) const FRAME_BEGIN: &str = "\u{1b}[?2026h";
 pub(crate) const FRAME_END: &str = "\u{1b}[?2026l";
 
-/// What the program wrote.
+/// The program's output.
 struct Written {
     parser: vt100::Parser,
     raw: Vec<u8>,
     is_over: bool,
 }
 
-/// A terminal and the program in it.
+/// A pseudo-terminal and its child process.
 pub(crate) struct Pty {
     master: Box<dyn MasterPty + Send>,
     writer: Box<dyn Write + Send>,
@@ -33,7 +33,7 @@ pub(crate) struct Pty {
 }
 
 impl Pty {
-    /// Starts a program with what is set in its environment; TERM is a terminal of 256 colours, the locale UTF-8.
+    /// Spawns a command with its environment, defaulting to a 256-colour terminal and a UTF-8 locale.
     pub(crate) fn start(command: &Command, columns: u16, rows: u16) -> Self {
         let pair = native_pty_system().openpty(size(columns, rows)).unwrap();
         let mut builder = CommandBuilder::new(command.get_program());
@@ -57,24 +57,22 @@ impl Pty {
         read_on(pair.master.try_clone_reader().unwrap(), Arc::clone(&written));
         let child = pair.slave.spawn_command(builder).unwrap();
         let writer = pair.master.take_writer().unwrap();
-        // Else the end of the program would not be the end of what can be read.
+        // Close our copy, so that the reader sees EOF when the child exits.
         drop(pair.slave);
         Self { master: pair.master, writer, child, written, local_flags_before }
     }
 
-    /// Presses keys.
     pub(crate) fn press(&mut self, keys: &str) {
         self.writer.write_all(keys.as_bytes()).unwrap();
         self.writer.flush().unwrap();
     }
 
-    /// Makes the terminal larger or smaller.
     pub(crate) fn resize(&mut self, columns: u16, rows: u16) {
         self.lock().parser.screen_mut().set_size(rows.try_into().unwrap(), columns.try_into().unwrap());
         self.master.resize(size(columns, rows)).unwrap();
     }
 
-    /// Waits until the screen shows what `is_there` looks for. Returns what it shows.
+    /// Waits until the screen satisfies the predicate, and returns its contents.
     pub(crate) fn wait_for(&self, what: &str, is_there: impl Fn(&vt100::Screen) -> bool) -> String {
         let end = Instant::now() + PATIENCE;
         let mut written = self.lock();
@@ -87,22 +85,21 @@ impl Pty {
         written.parser.screen().contents()
     }
 
-    /// Waits until the screen has this text on it.
+    /// Waits until the screen contains `text`.
     pub(crate) fn wait_for_text(&self, text: &str) -> String {
         self.wait_for(text, |screen| screen.contents().contains(text))
     }
 
-    /// How many bytes were written so far.
+    /// The current offset in the raw output.
     pub(crate) fn mark(&self) -> usize {
         self.lock().raw.len()
     }
 
-    /// What was written since a mark, as text.
+    /// The raw output after an offset.
     pub(crate) fn since(&self, mark: usize) -> String {
         String::from_utf8_lossy(&self.lock().raw[mark..]).into_owned()
     }
 
-    /// Waits for the end of the program.
     pub(crate) fn wait_for_end(&mut self) -> ExitStatus {
         let end = Instant::now() + PATIENCE;
         let mut written = self.lock();
@@ -115,13 +112,12 @@ impl Pty {
         self.child.wait().unwrap()
     }
 
-    /// The process.
     pub(crate) fn pid(&self) -> rustix::process::Pid {
         let id = self.child.process_id().and_then(|id| i32::try_from(id).ok());
         id.and_then(rustix::process::Pid::from_raw).unwrap()
     }
 
-    /// Whether the terminal is as a shell wants it: its own screen with a cursor, no mouse, no pasting in brackets.
+    /// Whether the main screen and cursor are shown, with mouse capture and bracketed paste off.
     pub(crate) fn looks_restored(screen: &vt100::Screen) -> bool {
         !screen.alternate_screen()
             && !screen.hide_cursor()
@@ -129,7 +125,7 @@ impl Pty {
             && screen.mouse_protocol_mode() == vt100::MouseProtocolMode::None
     }
 
-    /// Holds that the terminal is as it was before the program started.
+    /// Asserts that the terminal is back in its initial state.
     pub(crate) fn expect_restored(&self) {
         let written = self.lock();
         let screen = written.parser.screen();
@@ -145,13 +141,13 @@ impl Pty {
 
 impl Drop for Pty {
     fn drop(&mut self) {
-        // Most often it is over already.
+        // The child has usually exited already.
         let _ = self.child.kill();
     }
 }
 
 impl Written {
-    /// A terminal shows a frame when all of it has come; so it is looked at here.
+    /// Whether a synchronized update is incomplete. A real terminal would not show it yet.
     fn is_within_frame(&self) -> bool {
         let last = |mark: &[u8]| self.raw.windows(mark.len()).rposition(|window| window == mark);
         last(FRAME_BEGIN.as_bytes()) > last(FRAME_END.as_bytes())
@@ -167,7 +163,7 @@ fn size(columns: u16, rows: u16) -> PtySize {
     PtySize { rows, cols: columns, pixel_width: 0, pixel_height: 0 }
 }
 
-/// Echo, lines, signals: what raw mode takes away.
+/// The termios flags that raw mode clears: echo, line buffering and signals.
 fn local_flags(master: &(dyn MasterPty + Send)) -> String {
     format!("{:?}", master.get_termios().unwrap().local_flags)
 }
@@ -176,7 +172,7 @@ fn read_on(mut reader: Box<dyn Read + Send>, written: Arc<(Mutex<Written>, Condv
     thread::spawn(move || {
         let mut bytes = [0; 8192];
         loop {
-            // The other end is closed: some systems say so with an error.
+            // Some systems report EOF on a pseudo-terminal as an error.
             let count = reader.read(&mut bytes).unwrap_or(0);
             let mut known = written.0.lock().unwrap_or_else(PoisonError::into_inner);
             known.parser.process(&bytes[..count]);

@@ -14,7 +14,7 @@ use shared::wire::look::Seen;
 use crate::fixture::{self, BEGAN_MS, DEATH_S, address, one_died, screen_of, until};
 use crate::{act, model, names};
 
-/// What one node says of the cluster in a second.
+/// Delivers a response from node 1.
 fn tell(app: &mut App, second: u64, seen: Seen) {
     let at_ms = BEGAN_MS + second * 1_000 + 50;
     app.update(Event::Response(Response::new(at_ms, address(1), Ok(seen))));
@@ -173,7 +173,7 @@ fn an_outage_has_the_ring_that_was_known_then_and_is_a_gap_to_its_end() {
     act(&mut app, &[Action::Show(Pane::Maintenance)]);
     assert!(screen_of(&app, 80, 24).contains("unknown: no node is reachable"));
 
-    // Narrow enough that the last good column before the outage is not shown any more.
+    // Narrow enough to hide the last column before the outage.
     act(&mut app, &[Action::Live, Action::Show(Pane::Latency)]);
     let screen = screen_of(&app, 27, 24);
     let gap = app.ui.skin.glyphs.gap();

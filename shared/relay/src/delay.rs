@@ -46,7 +46,7 @@ impl DelayLine {
     }
 }
 
-/// Sends at once. A failure is packet loss, which UDP allows.
+/// Sends immediately. A failure is packet loss, which UDP allows.
 pub(crate) fn send(socket: &UdpSocket, payload: &[u8], to: SocketAddr) {
     let _ = socket.send_to(payload, to);
 }

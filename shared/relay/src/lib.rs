@@ -34,7 +34,6 @@ pub struct Node {
     pub advertised: SocketAddr,
     /// The address that the node binds.
     pub listen: SocketAddr,
-    /// The node's zone.
     pub zone: String,
 }
 
@@ -75,7 +74,7 @@ impl Relay {
         self.router.lock().attach(node)
     }
 
-    /// Places the clients that send their first packet from now on. Known clients stay where they are.
+    /// Sets the zone of new clients. Known clients keep theirs.
     pub fn place_clients(&self, zone: &str) {
         self.router.lock().zones.place_clients(zone);
     }
@@ -90,7 +89,7 @@ impl Relay {
         self.router.lock().filter = Box::new(filter);
     }
 
-    /// Every zone that was named so far, in that order.
+    /// All zones, in order of first use.
     pub fn zones(&self) -> Vec<Zone> {
         self.router.lock().zones.list()
     }

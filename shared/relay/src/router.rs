@@ -17,8 +17,8 @@ use crate::{Node, Packet};
 /// Holds a burst while the relay's thread is not scheduled. The system may grant less.
 const SOCKET_BUFFER_BYTES: usize = 8 << 20;
 
-/// UDP does not tell when a client is gone, so beyond this many the one that was silent longest loses its proxy.
-/// Each takes two file descriptors.
+/// UDP has no disconnect, so beyond this limit the least recently active client loses its proxy. Each proxy
+/// uses two file descriptors.
 const CLIENTS_MAX: usize = 256;
 
 pub(crate) struct SharedRouter(Arc<Mutex<Router>>);
@@ -32,7 +32,7 @@ impl SharedRouter {
 pub(crate) struct Router {
     pub(crate) zones: Zones,
     pub(crate) filter: Box<dyn FnMut(Packet) -> bool + Send>,
-    /// By the address that the node or client has bound.
+    /// Keyed by the address that the node or client has bound.
     proxies: HashMap<SocketAddr, Proxy>,
     /// `None` once the relay is stopping.
     delay: Option<DelayLine>,
@@ -137,7 +137,7 @@ impl Router {
     }
 }
 
-/// Forwards what arrives at a proxy to its owner.
+/// Forwards the packets that arrive at a proxy to its owner.
 async fn receive(socket: tokio::net::UdpSocket, owner: SocketAddr, router: Weak<Mutex<Router>>) {
     let mut buffer = vec![0; 1 << 16];
     loop {

@@ -1,9 +1,8 @@
-//! The zones of the emulated network: cuts, the place of clients, and byte counts.
+//! The zones of the emulated network: partitions, client placement and byte counts.
 
 /// The state of a zone. Byte counts are UDP payload that was forwarded between zones.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Zone {
-    /// The zone's name.
     pub name: String,
     /// Whether the zone is cut off from all others.
     pub is_cut: bool,
@@ -19,7 +18,7 @@ pub struct Zone {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ZoneId(usize);
 
-/// The way of one packet.
+/// The route of one packet.
 pub(crate) enum Path {
     Local,
     Remote,

@@ -5,117 +5,117 @@
 use std::fmt;
 use std::net::SocketAddr;
 
-/// How a link can fail.
+/// An error from an endpoint or connection.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LinkError {
-    /// The address to bind is taken.
+    /// The local address is already in use.
     #[error("{addr} is already in use by another process")]
     AddressInUse {
-        /// The address that was to be bound.
+        /// The local address.
         addr: SocketAddr,
     },
     /// The address cannot be bound for another reason.
     #[error("cannot listen on {addr}: {reason}")]
     CannotBind {
-        /// The address that was to be bound.
+        /// The local address.
         addr: SocketAddr,
-        /// What the operating system or TLS said.
+        /// The operating system or TLS error.
         reason: String,
     },
-    /// Nobody answers there, or not in time.
+    /// The peer did not accept a connection in time.
     #[error("{addr} is unreachable: {reason}")]
     Unreachable {
         /// The address that was dialled.
         addr: SocketAddr,
-        /// What was tried, and for how long.
+        /// The cause, such as the timeout that expired.
         reason: String,
     },
-    /// One end did not accept the other's certificate, or found no common protocol.
+    /// The TLS handshake failed: a certificate was rejected, or there is no common protocol.
     #[error("TLS handshake with {addr} failed: {by} because {cause}{}", in_brackets(.detail))]
     NotAuthorised {
         /// The address that was dialled.
         addr: SocketAddr,
-        /// Which end refused.
+        /// The side that aborted the handshake.
         by: By,
-        /// What was wrong.
+        /// The kind of failure.
         cause: Distrust,
-        /// What the refusing end's TLS said; empty if it said nothing.
+        /// The TLS error text from that side. May be empty.
         detail: String,
     },
-    /// The other end knows who is calling and refuses, in its own words.
+    /// The peer authenticated this endpoint but denied it access.
     #[error("{addr} refused the connection: {reason}")]
     Refused {
         /// The address that was dialled.
         addr: SocketAddr,
-        /// The other end's words.
+        /// The reason sent by the peer.
         reason: String,
     },
-    /// Somebody else than a node of this cluster answered.
+    /// The peer is not a node of this cluster.
     #[error("unexpected peer at {addr}: {reason}")]
     WrongPeer {
         /// The address that was dialled.
         addr: SocketAddr,
-        /// Who was wanted and who was found.
+        /// How the peer differs from what was expected.
         reason: String,
     },
-    /// The connection is over. An ask that was under way may or may not have been carried out.
+    /// The connection closed. Requests in flight may or may not have been executed.
     #[error("the connection to {addr} is closed: {reason}")]
     Closed {
-        /// The other end.
+        /// The peer's address.
         addr: SocketAddr,
-        /// Why.
+        /// The close reason.
         reason: String,
     },
-    /// The other end (or this one) received bytes that are no frame; the connection is over.
+    /// Either side received an invalid frame and closed the connection.
     #[error("the connection to {addr} was closed after a malformed message: {reason}")]
     Malformed {
-        /// The other end.
+        /// The peer's address.
         addr: SocketAddr,
-        /// What was wrong with them.
+        /// The decoding error.
         reason: String,
     },
-    /// The other end did not carry out this one ask and says why; the connection lives on.
+    /// The peer rejected this request. The connection remains open.
     #[error("{addr} rejected the request: {reason}")]
     Declined {
-        /// The other end.
+        /// The peer's address.
         addr: SocketAddr,
-        /// The other end's words.
+        /// The reason sent by the peer.
         reason: String,
     },
-    /// No answer in time. The ask may or may not have been carried out.
+    /// The deadline passed. The request may or may not have been executed.
     #[error("request to {addr} timed out")]
     Deadline {
-        /// The other end.
+        /// The peer's address.
         addr: SocketAddr,
     },
-    /// The queue towards the other end is full; nothing was queued.
+    /// The send queue is full. Nothing was queued.
     #[error("the send queue for {addr} is full")]
     Full {
-        /// The other end.
+        /// The peer's address.
         addr: SocketAddr,
     },
-    /// The payload is longer than any frame; nothing was queued.
+    /// The payload exceeds the maximum frame size. Nothing was queued.
     #[error("a message of {bytes} bytes is too long: the limit is {bytes_max}")]
     TooLong {
-        /// How long it is.
+        /// The payload size.
         bytes: usize,
-        /// How long it may be.
+        /// The maximum payload size.
         bytes_max: usize,
     },
-    /// New credentials are not for who this endpoint is.
+    /// Reloaded credentials do not match this endpoint's identity.
     #[error("the new certificate does not match this endpoint: {reason}")]
     NotForThisEndpoint {
-        /// What differs.
+        /// A description of the mismatch.
         reason: String,
     },
 }
 
-/// Which end of a link.
+/// The side that aborted a handshake.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum By {
-    /// This end refused the other's certificate.
+    /// This endpoint rejected the peer's certificate.
     Us,
-    /// The other end refused ours.
+    /// The peer rejected our certificate.
     Them,
 }
 
@@ -128,29 +128,29 @@ impl fmt::Display for By {
     }
 }
 
-/// What one end found wrong with the other during the handshake.
+/// The cause of a failed TLS handshake.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Distrust {
-    /// It presented no certificate.
+    /// No certificate was presented.
     NoCertificate,
-    /// Its certificate is signed by an authority that is not the cluster's.
+    /// The certificate is not signed by the cluster's CA.
     OtherAuthority,
-    /// Its certificate has expired, or is not valid yet; or the authority that issued it has ended.
+    /// The certificate has expired or is not valid yet, or its CA has expired.
     OutOfDate,
-    /// Its certificate was revoked.
+    /// The certificate was revoked.
     Revoked,
-    /// Its certificate cannot be read, or is not meant for this use.
+    /// The certificate is malformed or not valid for this purpose.
     Unusable,
-    /// Its key does not belong to its certificate.
+    /// The private key does not match the certificate.
     WrongKey,
-    /// It speaks no version of the protocol that both know.
+    /// The two sides have no protocol version in common.
     NoCommonProtocol,
-    /// TLS failed in another way: the alert's number.
+    /// Any other TLS alert, by number.
     Other(u8),
 }
 
 impl Distrust {
-    /// What a TLS alert means here.
+    /// Classifies a TLS alert number.
     pub(crate) fn from_alert(alert: u8) -> Self {
         match alert {
             41 | 116 => Self::NoCertificate,

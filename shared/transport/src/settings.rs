@@ -10,25 +10,25 @@ use rustls::pki_types::UnixTime;
 use rustls::time_provider::TimeProvider;
 use shared::wire::{Plane, Protocol};
 
-/// Longest payload that travels on the quick stream, bytes; a longer one goes by the bulk stream, and never before it.
+/// The largest payload sent on the quick stream. Larger ones use the lower-priority bulk stream.
 pub const QUICK_PAYLOAD_BYTES_MAX: usize = 64 * 1024;
 
-/// Wall time, seconds since 1970: the machine's, or another one for those who simulate.
+/// A source of wall time in Unix seconds, replaceable for tests and simulation.
 #[derive(Clone)]
 pub struct Clock(Arc<dyn Fn() -> u64 + Send + Sync>);
 
 impl Clock {
-    /// The machine's clock.
+    /// The system clock.
     pub fn system() -> Self {
         Self::new(|| SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs()))
     }
 
-    /// A clock of one's own, seconds since 1970.
+    /// A custom clock. `now` returns Unix seconds.
     pub fn new(now: impl Fn() -> u64 + Send + Sync + 'static) -> Self {
         Self(Arc::new(now))
     }
 
-    /// What it shows, seconds since 1970.
+    /// The current time in Unix seconds.
     pub fn now(&self) -> u64 {
         (self.0)()
     }
@@ -49,38 +49,39 @@ impl TimeProvider for Clock {
 /// Limits and intervals of an endpoint and its connections.
 #[derive(Debug, Clone)]
 pub struct Settings {
-    /// A connection from which nothing was heard for so long is lost.
+    /// A connection is closed after receiving nothing for this long.
     pub idle_timeout: Duration,
-    /// How often a silent connection proves that it lives; several times within `idle_timeout`.
+    /// The keep-alive interval of an idle connection. Should be a fraction of `idle_timeout`.
     pub keep_alive: Duration,
-    /// From the first packet to an admitted connection.
+    /// The time allowed from the first packet to admission.
     pub handshake_timeout: Duration,
-    /// From so many handshakes under way, a caller must prove its address first.
+    /// With this many handshakes in progress, new clients must first validate their address with a QUIC
+    /// Retry.
     pub handshakes_unproven_max: usize,
-    /// More handshakes than this at once are refused.
+    /// The limit on concurrent handshakes.
     pub handshakes_max: usize,
-    /// More accepted connections than this are refused.
+    /// The limit on accepted connections.
     pub connections_max: usize,
-    /// More accepted connections than this with one and the same certificate are refused.
+    /// The limit on accepted connections per certificate.
     pub connections_per_certificate_max: usize,
-    /// Asks of one connection that wait for their answer to be written. Beyond it nothing more is read. Long ones
-    /// count as many: a whole one for each begun 16 KiB.
+    /// The per-connection limit on requests whose response has not been written. Reading pauses at the limit.
+    /// A request counts once, plus once per 16 KiB of payload.
     pub asks_in_flight_max: usize,
-    /// Messages in one queue of a connection (there is one for each stream, and one for what came in).
+    /// The message limit of each queue. A connection has one send queue per stream and one receive queue.
     pub queue_messages_max: usize,
-    /// Bytes in one queue of a connection.
+    /// The byte limit of each queue.
     pub queue_bytes_max: usize,
-    /// A connection is closed at this age, so that nobody stays on an old certificate for ever.
+    /// Connections are closed at this age, so that a replaced certificate does not stay in use.
     pub age_max: Duration,
-    /// How often the other end's certificate is looked at again.
+    /// How often the peer's certificate is checked for expiry.
     pub expiry_check: Duration,
-    /// The first pause after a failed dial; doubled with each failure.
+    /// The initial back-off after a failed dial. It doubles with each failure.
     pub back_off_min: Duration,
-    /// The longest pause after a failed dial.
+    /// The maximum back-off after a failed dial.
     pub back_off_max: Duration,
-    /// Wall time, for the validity of certificates.
+    /// The clock for checking certificate validity.
     pub clock: Clock,
-    /// The newest protocol that is spoken: an older one, for those who try how releases get on with each other.
+    /// The newest protocol version to offer. Lower it to test compatibility between releases.
     pub protocol_max: Protocol,
 }
 
@@ -107,26 +108,28 @@ impl Default for Settings {
     }
 }
 
-/// Unread bytes one stream may have under way. Less than `SEND_WINDOW_BYTES`, so that a full bulk stream leaves capacity
-/// for the quick one.
+/// The receive window of a stream. Smaller than `SEND_WINDOW_BYTES`, so that a saturated bulk stream leaves
+/// capacity for the quick stream.
 pub(crate) const STREAM_WINDOW_BYTES: u32 = 8 * 1024 * 1024;
 
-/// Unread bytes one connection may have under way.
+/// The receive window of a connection.
 const CONNECTION_WINDOW_BYTES: u32 = 32 * 1024 * 1024;
 
-/// Unacknowledged bytes one connection keeps for sending again.
+/// The limit on unacknowledged bytes buffered for retransmission, per connection.
 const SEND_WINDOW_BYTES: u64 = 32 * 1024 * 1024;
 
-/// Streams that the other end may open: two long-lived ones are used.
+/// The number of streams that the peer may open. Only two long-lived ones are used.
 const STREAMS_MAX: u32 = 8;
 
-/// Longest datagram, where the path turns out to carry it. Ten are sent at once, and the system takes at most 64 KiB.
+/// The upper bound for MTU discovery. Ten datagrams are sent per system call, which is limited to 64 KiB.
 const DATAGRAM_BYTES_MAX: u16 = 6_400;
 
-/// Packets are confirmed so many at a time, or after 5 ms. By default every second one is, and half of all datagrams say nothing else.
+/// An ACK is sent after this many packets or 5 ms. With the default of two, half of all datagrams carry only
+/// an ACK.
 const PACKETS_CONFIRMED_AT_ONCE: u32 = 8;
 
-/// Few and long packets: each costs about as much as the kilobyte that it usually carries.
+/// A QUIC configuration that favours fewer, larger packets, because per-packet overhead costs about as much
+/// as a kilobyte of payload.
 pub fn economical_transport() -> TransportConfig {
     let mut acknowledgements = AckFrequencyConfig::default();
     acknowledgements
@@ -134,7 +137,8 @@ pub fn economical_transport() -> TransportConfig {
         .max_ack_delay(Some(Duration::from_millis(5)));
     let mut discovery = MtuDiscoveryConfig::default();
     discovery.upper_bound(DATAGRAM_BYTES_MAX);
-    // A new connection may have more under way than are confirmed at once, so that it need not wait.
+    // Make the initial window larger than the ACK threshold, so that a new connection does not wait for a
+    // delayed ACK.
     let mut congestion = CubicConfig::default();
     congestion.initial_window(u64::from(PACKETS_CONFIRMED_AT_ONCE + 1) * u64::from(DATAGRAM_BYTES_MAX));
     let mut transport = TransportConfig::default();
@@ -145,17 +149,17 @@ pub fn economical_transport() -> TransportConfig {
     transport
 }
 
-/// Lets an endpoint take the longest datagrams that [`economical_transport`] sends.
+/// Configures an endpoint to receive the largest datagrams that [`economical_transport`] sends.
 ///
 /// # Panics
-/// Never: the length is one that QUIC allows.
+/// Never: the size is within QUIC's limits.
 pub fn taking_long_datagrams(mut endpoint: EndpointConfig) -> EndpointConfig {
     endpoint.max_udp_payload_size(DATAGRAM_BYTES_MAX).expect("it is between 1,200 and 65,527");
     endpoint
 }
 
 impl Settings {
-    /// How a plane is called in the handshake, in each protocol that is spoken, the newest first.
+    /// The ALPN identifiers of a plane for each enabled protocol version, newest first.
     pub(crate) fn alpns(&self, plane: Plane) -> impl Iterator<Item = Vec<u8>> {
         let spoken = Protocol::all().filter(|protocol| *protocol <= self.protocol_max);
         spoken.map(move |protocol| plane.alpn(protocol))

@@ -20,32 +20,29 @@ use shared::wire::conflict::ConflictsAsked;
 use shared::wire::look::{Look, Seen};
 use shared::wire::telemetry::{Cursor, Page, Resolution, Since, Start};
 
-/// How many seconds are wanted at once at the start: what fills a screen.
+/// Seconds of history in the first request: enough to fill a screen.
 const FIRST_SECONDS: u32 = 90;
 
-/// How many pages of history are under way at once.
+/// The limit on concurrent requests for history pages.
 const HISTORY_AT_ONCE: usize = 2;
 
-/// Longest piece of an audit.
+/// The page size for the audit log.
 const AUDIT_LINES: u32 = 200;
 
-/// Most keys with siblings in one page.
+/// The page size for keys with siblings.
 const CONFLICTS_AT_ONCE: u32 = 256;
 
 /// The kind of data requested.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Topic {
-    /// The newest seconds.
+    /// The latest 1 s samples.
     Seconds,
-    /// Seconds before those.
+    /// Older 1 s samples.
     PastSeconds,
-    /// Tens.
+    /// 10 s samples.
     Tens,
-    /// Status.
     Status,
-    /// Repair.
     Repair,
-    /// Audit.
     Audit,
     /// Keys with siblings.
     Conflicts,
@@ -60,15 +57,15 @@ pub enum Topic {
 /// The nodes and data to poll.
 #[derive(Debug, Clone, Default)]
 pub struct PollTargets {
-    /// Everybody.
+    /// All known nodes.
     pub addresses: Vec<SocketAddr>,
-    /// Who has keys with siblings.
+    /// The nodes that have keys with siblings.
     pub conflicts: Vec<SocketAddr>,
-    /// Who answers, the one with the newest state first.
+    /// The responsive nodes, newest metadata version first.
     pub up: Vec<SocketAddr>,
-    /// Whether cluster metadata newer than the known is wanted.
+    /// Whether to refresh the cluster metadata.
     pub map: bool,
-    /// Whether the ring is wanted.
+    /// Whether to refresh the ring view.
     pub ring: bool,
     /// The node whose detail is open.
     pub detail: Option<SocketAddr>,
@@ -103,7 +100,7 @@ enum Backfill {
 type Request = (SocketAddr, Topic, Look);
 
 impl Schedule {
-    /// Everything that is due at this moment, Unix milliseconds.
+    /// Returns the requests that are due at Unix time `now_ms`, and marks them in flight.
     pub fn due(&mut self, now_ms: u64, wanted: &PollTargets) -> Vec<Request> {
         let mut due = Vec::new();
         for address in &wanted.addresses {
@@ -119,7 +116,7 @@ impl Schedule {
         due
     }
 
-    /// Takes note of an answer (`None`: none came), and says what is to be asked of the same node at once.
+    /// Records a response (`None` on failure). Returns a follow-up request for the same node, if any.
     pub fn answered(&mut self, from: SocketAddr, topic: Topic, seen: Option<&Seen>) -> Option<(Topic, Look)> {
         self.in_flight.remove(&(from, topic));
         match seen? {
@@ -127,7 +124,7 @@ impl Schedule {
             Seen::Audit(lines) => {
                 let last = lines.last()?.sequence;
                 self.audit.insert(from, last);
-                // There may be more, and what is newest comes last.
+                // A full page may be followed by newer entries, so skip the interval.
                 if lines.len() >= AUDIT_LINES as usize {
                     self.due_ms.remove(&(from, Topic::Audit));
                 }
@@ -167,7 +164,7 @@ impl Schedule {
     fn due_of(&mut self, now_ms: u64, address: SocketAddr, due: &mut Vec<Request>) {
         self.request(address, Topic::Seconds, due);
         self.request(address, Topic::Status, due);
-        // Who has not said anything yet is not asked for more.
+        // Request nothing else until the node has responded once.
         if !self.seconds.contains_key(&address) {
             return;
         }
@@ -181,7 +178,7 @@ impl Schedule {
         }
     }
 
-    /// What any node can answer is asked of one that is up; nobody being known to be, of everybody.
+    /// Requests cluster-wide data from one responsive node, or from all nodes if none is known to be up.
     fn due_of_anybody(&mut self, now_ms: u64, wanted: &PollTargets, due: &mut Vec<Request>) {
         let topics =
             [(Topic::Map, wanted.map, 900), (Topic::Cluster, true, 900), (Topic::Ring, wanted.ring, 2_000)];
@@ -196,7 +193,7 @@ impl Schedule {
                 None if topic == Topic::Ring => {}
                 None => wanted.addresses.iter().for_each(|address| self.request(*address, topic, due)),
                 Some(newest) if topic == Topic::Map => self.request(*newest, topic, due),
-                // In turn, so that one that is wrong or slow does not stay the only one heard.
+                // Round-robin, so that a stale or slow node is not the only source.
                 Some(newest) => {
                     let address = wanted.up.get(self.turn % wanted.up.len()).unwrap_or(newest);
                     self.request(*address, topic, due);
@@ -289,7 +286,7 @@ impl Schedule {
                 return None;
             }
         }
-        // An empty page that says there is more would have us ask for ever.
+        // Stop at an empty page even if it claims more, to avoid an infinite loop.
         let goes_on = page.has_more && !page.samples.is_empty();
         goes_on.then(|| {
             self.in_flight.insert((from, topic));

@@ -4,10 +4,9 @@ use std::time::SystemTime;
 
 use tokio::time::Instant;
 
-/// From this much on the machine's clock has leapt, milliseconds; less is how clocks tremble.
+/// A larger difference from the system clock is a jump rather than jitter.
 const LEAP_MS: u64 = 2_000;
 
-/// The time of day.
 #[derive(Debug)]
 pub struct WallClock {
     read: Instant,
@@ -15,13 +14,13 @@ pub struct WallClock {
 }
 
 impl WallClock {
-    /// What the machine's clock says, Unix milliseconds.
+    /// The system clock's Unix time.
     pub fn machine_ms() -> u64 {
         let since_1970 = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
         u64::try_from(since_1970.as_millis()).unwrap_or(u64::MAX)
     }
 
-    /// It is so late, Unix milliseconds.
+    /// Starts the clock at the given Unix time.
     pub fn new(now_ms: u64) -> Self {
         Self { read: Instant::now(), read_ms: now_ms }
     }
@@ -32,8 +31,8 @@ impl WallClock {
         self.read_ms.saturating_add(ran_ms)
     }
 
-    /// Follows where the machine's clock has leapt ahead: while a machine sleeps, steady clocks stand. It is
-    /// never set back, as what was heard is to stay in order.
+    /// Catches up if the system clock has jumped ahead, since `Instant` stops during suspend. Never goes
+    /// back, so that responses stay in order.
     pub fn follow(&mut self, machine_ms: u64) {
         if machine_ms > self.now_ms().saturating_add(LEAP_MS) {
             *self = Self::new(machine_ms);

@@ -14,19 +14,18 @@ use crate::state::replica_stats::ReplicaStats;
 pub struct Series {
     step_ms: u64,
     slots_max: usize,
-    /// The number of the first slot: its beginning since 1970 in steps.
+    /// The start of the first slot, in steps since the Unix epoch.
     first: u64,
     slots: VecDeque<Slot>,
 }
 
 impl Series {
-    /// Of slots of this length, at most so many.
     pub fn new(step_ms: u64, slots_max: usize) -> Self {
         Self { step_ms, slots_max, first: 0, slots: VecDeque::new() }
     }
 
-    /// Adds a node's sample to the slot of that number. Whether it was new; what is older than the series is
-    /// long is not. The numbers of other nodes are looked up.
+    /// Adds a node's sample to slot `number`. Returns false if it is a duplicate or older than the retention
+    /// period. `index_of` maps replicas to their indexes.
     pub fn insert(
         &mut self,
         node: u16,
@@ -37,12 +36,12 @@ impl Series {
         self.slot_mut(number).is_some_and(|slot| slot.insert(node, response, index_of))
     }
 
-    /// When the first slot begins, Unix milliseconds.
+    /// The Unix time at which the first slot begins.
     pub fn first_ms(&self) -> Option<u64> {
         (!self.slots.is_empty()).then(|| self.first.saturating_mul(self.step_ms))
     }
 
-    /// Everything from one moment to another; `None`: nothing is known of it.
+    /// Merges the slots in a time range; `None` if they are all empty.
     pub fn column(&self, from_ms: u64, to_ms: u64) -> Option<Column<'_>> {
         let (mut column, mut slots) = (None::<Cow<'_, Slot>>, 0.0);
         for slot in self.between(from_ms, to_ms) {
@@ -57,7 +56,7 @@ impl Series {
         column.map(|slot| Column { slot, seconds: slots * step_s })
     }
 
-    /// The slots of which anything is known, from one moment to another.
+    /// The non-empty slots in a time range.
     pub fn between(&self, from_ms: u64, to_ms: u64) -> impl Iterator<Item = &Slot> + Clone {
         let (from, end) = (from_ms / self.step_ms, to_ms.div_ceil(self.step_ms));
         let place = |number: u64| {
@@ -68,7 +67,7 @@ impl Series {
         self.slots.range(from.min(end)..end).filter(|slot| !slot.nodes.is_empty())
     }
 
-    /// When the last slot up to a moment ended in which a node was heard, Unix milliseconds.
+    /// The Unix time at the end of the node's latest slot that begins at or before `at_ms`.
     pub fn last_with(&self, node: u16, at_ms: u64) -> Option<u64> {
         let last = (at_ms / self.step_ms).checked_sub(self.first)?;
         let held = usize::try_from(last).unwrap_or(usize::MAX).saturating_add(1).min(self.slots.len());
@@ -78,12 +77,12 @@ impl Series {
         Some((self.first + place as u64 + 1) * self.step_ms)
     }
 
-    /// Its memory use.
+    /// Heap memory use.
     pub fn bytes(&self) -> usize {
         self.slots.capacity() * size_of::<Slot>() + self.slots.iter().map(Slot::bytes).sum::<usize>()
     }
 
-    /// The slot of that number, made if it fits in.
+    /// Gets or creates a slot. Returns `None` if it is too old to retain.
     fn slot_mut(&mut self, number: u64) -> Option<&mut Slot> {
         let kept = self.slots_max as u64;
         if self.slots.is_empty() {
@@ -91,7 +90,7 @@ impl Series {
         }
         let end = self.first + self.slots.len() as u64;
         if number >= end.saturating_add(kept) {
-            // So far ahead that nothing of what is here would stay.
+            // The new slot is so far ahead that all existing ones would be evicted.
             self.slots.clear();
             self.first = number;
         } else if number < self.first && end - number > kept {

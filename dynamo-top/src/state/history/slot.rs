@@ -7,24 +7,24 @@ use crate::state::replica_stats::{ReplicaStats, Tally};
 use crate::stats::counts::Counts;
 use crate::stats::digest::Digest;
 
-/// How many ranks of acknowledgements are kept: more replicas a key than this nobody has.
+/// The number of acknowledgement ranks kept, enough for any practical replication factor.
 const RANKS_MAX: usize = 8;
 
 /// Cluster-wide counts and latencies for one kind of operation.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct OpStats {
-    /// How many were done.
+    /// Successful requests.
     pub done: u64,
-    /// How many failed, or ended nobody knows how.
+    /// Requests that failed or have an unknown outcome.
     pub failed: u64,
-    /// How long those took that were done.
+    /// Latencies of the successful requests.
     pub digest: Digest,
 }
 
-/// One node's part.
+/// One node's contribution to a slot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct NodeCell {
-    /// Which, by [`super::History::index_of`].
+    /// The index from [`super::History::index_of`].
     pub node: u16,
     /// How many seconds its sample covers.
     pub seconds: u16,
@@ -32,29 +32,29 @@ pub struct NodeCell {
     pub gets: u32,
     /// Puts and deletes that it coordinated.
     pub puts: u32,
-    /// The 99th percentile of these gets, microseconds; zero: there were none.
+    /// Zero if there were no gets.
     pub read_p99_us: u32,
-    /// The 99th percentile of these puts.
+    /// Zero if there were no puts.
     pub write_p99_us: u32,
 }
 
 /// Acknowledgements of one kind of operation.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Acks {
-    /// How long the first took, the second...; coarse.
+    /// Coarse latencies of the first, second and later acknowledgements.
     pub ranks: Vec<Digest>,
-    /// How many quorums each node's answers made, by [`super::History::index_of`].
+    /// Quorums completed by each replica, indexed by [`super::History::index_of`].
     pub decided: Counts,
 }
 
-/// One second or ten of the whole cluster.
+/// The whole cluster's data for one interval.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Slot {
     /// Gets.
     pub reads: OpStats,
     /// Puts and deletes.
     pub writes: OpStats,
-    /// Whoever was heard.
+    /// The nodes that sent a sample.
     pub nodes: Vec<NodeCell>,
     /// Acknowledgements of gets, and of puts and deletes.
     pub acks: [Acks; 2],
@@ -79,7 +79,7 @@ impl OpStats {
 }
 
 impl Acks {
-    /// The sum of all of these, where there are so many nodes.
+    /// Sums `all`. `nodes` is the number of node indexes in use.
     pub fn sum<'a>(all: &(impl Iterator<Item = &'a Self> + Clone), nodes: usize) -> Self {
         let ranks = all.clone().map(|acks| acks.ranks.len()).max().unwrap_or(0);
         let of_rank = |rank| all.clone().filter_map(move |acks| acks.ranks.get(rank));
@@ -107,8 +107,8 @@ impl Acks {
 }
 
 impl Slot {
-    /// Adds a node's sample, if it is not there yet. Whether it was new. The numbers of other nodes are
-    /// looked up.
+    /// Adds a node's sample, or returns false if the slot already has one. `index_of` maps replicas to their
+    /// indexes.
     pub fn insert(
         &mut self,
         node: u16,
@@ -138,13 +138,13 @@ impl Slot {
         true
     }
 
-    /// A node's part; `None`: it was not heard.
+    /// A node's contribution, or `None` if it sent no sample.
     pub fn cell_of(&self, node: u16) -> Option<&NodeCell> {
         self.nodes.iter().find(|cell| cell.node == node)
     }
 
-    /// Adds a later slot: counts are added, percentiles are the longest. Acknowledgements are none of a
-    /// column's.
+    /// Merges a later slot by summing counts and taking the maximum of percentiles. Skips acknowledgements,
+    /// which columns do not use.
     pub fn absorb(&mut self, other: &Self) {
         self.reads.absorb(&other.reads);
         self.writes.absorb(&other.writes);
@@ -156,7 +156,7 @@ impl Slot {
         }
     }
 
-    /// Bytes that it takes beside its own place.
+    /// Heap memory use.
     pub fn bytes(&self) -> usize {
         let acks: usize = self.acks.iter().map(Acks::bytes).sum();
         let nodes = self.nodes.capacity() * size_of::<NodeCell>();
@@ -165,7 +165,6 @@ impl Slot {
 }
 
 impl NodeCell {
-    /// Operations a second.
     pub fn ops_per_s(&self) -> f64 {
         (f64::from(self.gets) + f64::from(self.puts)) / f64::from(self.seconds.max(1))
     }

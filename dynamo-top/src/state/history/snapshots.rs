@@ -11,28 +11,27 @@ use shared::wire::telemetry::{Histogram, Packed, Resolution, Sample};
 
 use crate::state::replica_stats::{ReplicaStats, ReplicaWindow};
 
-/// Seconds of the last so many are all kept, while there is space.
+/// Every sample younger than this is kept while the budget allows.
 const DENSE_S: u64 = 1_024;
 
-/// The least that [`DENSE_S`] is halved to: whatever the space, the last seconds are there.
+/// The floor when halving [`DENSE_S`], so that the latest seconds are kept even over budget.
 const DENSE_LEAST_S: u64 = 4;
 
-/// From this distance between moments on, tens stand for seconds.
+/// At this spacing between snapshots, 10 s samples replace 1 s samples.
 const TENS_FROM_S: u64 = 16;
 
-/// A moment: its resolution and the number of its slot.
+/// A resolution and a slot number.
 type Key = (Resolution, u64);
 
 /// A full sample, packed.
 #[derive(Debug, Clone)]
 struct StoredSample {
-    /// All but what replicas answered.
+    /// Excludes replica responses.
     sample: Packed,
-    /// What they answered.
     answers: Arc<ReplicaStats>,
 }
 
-/// The samples of a moment, added up for each node.
+/// Each node's samples, summed over a window.
 pub type Sums = BTreeMap<NodeId, (Sample, ReplicaWindow)>;
 
 /// Full samples at selected times.
@@ -47,12 +46,12 @@ pub struct Snapshots {
 }
 
 impl Snapshots {
-    /// None yet, and at most so many bytes of them.
     pub fn new(bytes_max: usize) -> Self {
         Self { bytes_max, bytes: 0, dense_s: DENSE_S, newest_s: 0, moments: BTreeMap::new(), inserted: 0 }
     }
 
-    /// Keeps a sample, if its moment is to be kept; then also rounds it to what is kept. Whether it was.
+    /// Stores a sample if its slot is retained, rounding it in place to the stored precision. Returns whether
+    /// it was stored.
     pub fn insert(
         &mut self,
         node: NodeId,
@@ -77,9 +76,8 @@ impl Snapshots {
         true
     }
 
-    /// Every node's samples of the `span_s` seconds that end with this moment (Unix milliseconds), each
-    /// node's added up; where seconds are not kept any more, the last ten before the moment. And when that
-    /// ended.
+    /// Returns the end time and per-node sums of the `span_s` seconds before Unix time `at_ms`. Falls back to
+    /// the preceding 10 s snapshot if those seconds were evicted.
     pub fn at(&self, at_ms: u64, span_s: u64) -> (u64, Sums) {
         let last_s = at_ms / 1_000;
         let seconds = (Resolution::Second, last_s.saturating_sub(span_s))..(Resolution::Second, last_s);
@@ -96,12 +94,12 @@ impl Snapshots {
         (end_s * 1_000, sums(samples))
     }
 
-    /// Their memory use.
+    /// Memory use.
     pub fn bytes(&self) -> usize {
         self.bytes
     }
 
-    /// Whether a moment is to be kept, by its age.
+    /// Whether a slot of this age is retained.
     fn is_kept(&self, (resolution, number): Key) -> bool {
         let step_s = resolution.seconds();
         let age_s = self.newest_s.saturating_sub((number + 1) * step_s);
@@ -112,7 +110,7 @@ impl Snapshots {
         }
     }
 
-    /// Lets go what is not to be kept any more; while that is not enough, keeps less.
+    /// Evicts snapshots that have aged out, and halves the dense window until the rest fit the budget.
     fn thin(&mut self) {
         loop {
             let mut moments = std::mem::take(&mut self.moments);
@@ -127,7 +125,7 @@ impl Snapshots {
     }
 }
 
-/// Rounds times to what can be told apart on a screen, and leaves out those that are shown over time only.
+/// Rounds latencies to display precision, and drops the histograms that only time series show.
 fn coarsen(sample: &mut Sample) {
     for operation in [&mut sample.gets, &mut sample.puts] {
         operation.latencies.coarsen(4);
@@ -136,11 +134,11 @@ fn coarsen(sample: &mut Sample) {
     }
 }
 
-/// Adds up samples that come in order, node by node.
+/// Sums time-ordered samples by node.
 fn sums<'a>(samples: impl IntoIterator<Item = &'a (NodeId, StoredSample)>) -> Sums {
     let mut sums: BTreeMap<NodeId, (Sample, Vec<Arc<ReplicaStats>>)> = BTreeMap::new();
     for (node, kept) in samples {
-        // Invariant: it was packed here, so that it can be read.
+        // Cannot fail, because `insert` packed it.
         let Ok(sample) = kept.sample.unpack() else { continue };
         match sums.get_mut(node) {
             Some((sum, answers)) => {
@@ -154,9 +152,9 @@ fn sums<'a>(samples: impl IntoIterator<Item = &'a (NodeId, StoredSample)>) -> Su
 }
 
 impl StoredSample {
-    /// Its memory use.
+    /// Memory use.
     fn bytes(&self) -> usize {
-        // The bytes have an owner and a place in the map of their own.
+        // The constant estimates the buffer's header and the map entry.
         self.sample.body.len() + 96 + self.answers.bytes()
     }
 }

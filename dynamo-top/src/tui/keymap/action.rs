@@ -3,93 +3,84 @@
 use super::Context;
 use crate::tui::pane::Pane;
 
-/// Something that a key, a click or a command does. None of them changes the cluster.
+/// An action triggered by a key, click or command. None of them changes the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Action {
-    /// Ends the program.
     Quit,
     /// Shows or hides the help.
     Help,
-    /// Goes back one step.
+    /// Dismisses the help, filter or pane, or returns to live data.
     Back,
-    /// Asks for a filter.
+    /// Opens the filter prompt.
     Filter,
-    /// Asks for a command.
+    /// Opens the command palette.
     Palette,
-    /// Shows this pane.
     Show(Pane),
-    /// Gives the keys to the next pane.
+    /// Focuses the next pane.
     NextPane,
-    /// Gives the keys to the pane before.
+    /// Focuses the previous pane.
     PreviousPane,
-    /// Shows the pane alone, or all again.
+    /// Toggles between the overview and the focused pane.
     Zoom,
     /// Opens the details of the selection.
     Open,
-    /// Moves the cursor up.
     Up,
-    /// Moves the cursor down.
     Down,
-    /// Moves the cursor left.
     Left,
-    /// Moves the cursor right.
     Right,
-    /// Moves the cursor a page up.
     PageUp,
-    /// Moves the cursor a page down.
     PageDown,
-    /// Moves the cursor to the first.
+    /// Moves the cursor to the first row.
     First,
-    /// Moves the cursor to the last.
+    /// Moves the cursor to the last row.
     Last,
     /// Sorts by the next column.
     Sort,
-    /// Turns the order.
     SortTurn,
-    /// Stops the clock of all panes, or lets it run.
+    /// Freezes or resumes all panes.
     Freeze,
-    /// Goes a column back in time.
+    /// Goes back one time step.
     StepBack,
-    /// Goes a column on in time.
+    /// Goes forward one time step.
     StepForward,
-    /// Goes far back in time.
+    /// Goes back ten time steps.
     JumpBack,
-    /// Goes far on in time.
+    /// Goes forward ten time steps.
     JumpForward,
-    /// Goes to the mark before.
+    /// Goes to the previous event marker.
     PreviousMark,
-    /// Goes to the next mark.
+    /// Goes to the next event marker.
     NextMark,
-    /// Asks for a time and goes there.
+    /// Prompts for a time to jump to.
     At,
-    /// Goes to the oldest that is known.
+    /// Goes to the start of the history.
     Oldest,
-    /// Goes back to now.
+    /// Returns to live data.
     Live,
-    /// Makes a column of time shorter.
+    /// Shortens the time step.
     TimeIn,
-    /// Makes a column of time longer.
+    /// Lengthens the time step.
     TimeOut,
-    /// Takes what is shown as the baseline, or drops it.
+    /// Sets or clears the baseline.
     Baseline,
-    /// Shows reads instead of writes, bytes instead of operations, and back.
+    /// Switches between reads and writes, or between requests and bytes on the ring.
     Other,
-    /// Copies the shown command.
+    /// Copies the displayed `dynamo-ctl` command.
     Copy,
-    /// Goes on to the next theme.
+    /// Cycles through the themes.
     Theme,
-    /// Shows or hides what the program itself costs.
+    /// Toggles the display of dynamo-top's own resource usage.
     Cost,
-    /// Draws everything again.
+    /// Repaints the whole screen.
     Redraw,
-    /// Stops the program until the shell continues it.
+    /// Suspends the process until the shell resumes it.
     Suspend,
 }
 
-/// What the footer names before a pane's own keys, the most wanted first.
+/// Footer hints that precede a pane's own, most important first.
 pub(super) const BEFORE: [Action; 3] = [Action::Palette, Action::Filter, Action::Sort];
 
-/// What it names behind them.
+/// Footer hints that follow a pane's own.
 pub(super) const AFTER: [Action; 11] = [
     Action::Freeze,
     Action::StepBack,
@@ -105,7 +96,7 @@ pub(super) const AFTER: [Action; 11] = [
 ];
 
 impl Action {
-    /// All of them, in the order of the help.
+    /// All actions, in help order.
     pub fn all() -> impl Iterator<Item = Self> {
         const BEFORE: [Action; 6] =
             [Action::Help, Action::Quit, Action::Back, Action::Palette, Action::Filter, Action::Copy];
@@ -146,12 +137,11 @@ impl Action {
         BEFORE.into_iter().chain(panes).chain(AFTER).chain([Action::Suspend])
     }
 
-    /// The action of this name.
     pub fn named(name: &str) -> Option<Self> {
         Pane::named(name).map(Self::Show).or_else(|| Self::all().find(|action| action.name() == name))
     }
 
-    /// Its name, as it stands in the file of keys and is typed into the palette.
+    /// The name used in the key-map file and the command palette.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Quit => "quit",
@@ -196,7 +186,7 @@ impl Action {
         }
     }
 
-    /// One word for the footer; two directions of one thing share theirs.
+    /// The footer label. Opposite directions share one.
     pub const fn word(self) -> &'static str {
         match self {
             Self::Palette => "cmd",
@@ -227,7 +217,7 @@ impl Action {
         }
     }
 
-    /// The other direction of the same thing.
+    /// The action in the opposite direction, if any.
     pub const fn pair(self) -> Option<Self> {
         Some(match self {
             Self::Up => Self::Down,
@@ -250,7 +240,7 @@ impl Action {
         })
     }
 
-    /// What it does, for the help and beside a completion.
+    /// The description shown in help and completions.
     pub const fn description(self) -> &'static str {
         match self {
             Self::Quit => "Quit dynamo-top",

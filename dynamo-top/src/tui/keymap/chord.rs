@@ -7,14 +7,13 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use crate::tui::glyphs::Glyphs;
 
-/// A key with what is held down beside it.
+/// A key with its modifiers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Chord {
     code: KeyCode,
     modifiers: KeyModifiers,
 }
 
-/// Keys that have a name.
 const NAMED: [(&str, KeyCode); 17] = [
     ("space", KeyCode::Char(' ')),
     ("enter", KeyCode::Enter),
@@ -48,12 +47,12 @@ fn names() -> String {
 }
 
 impl Chord {
-    /// A key alone.
+    /// A key without modifiers.
     pub const fn key(code: KeyCode) -> Self {
         Self { code, modifiers: KeyModifiers::NONE }
     }
 
-    /// A letter or a sign.
+    /// A printable character.
     pub const fn letter(letter: char) -> Self {
         Self::key(KeyCode::Char(letter))
     }
@@ -68,7 +67,7 @@ impl Chord {
         Self { code, modifiers: KeyModifiers::SHIFT }
     }
 
-    /// As the footer writes it, where space is dear.
+    /// The compact form for the footer.
     pub fn short(self, glyphs: Glyphs) -> String {
         let sign = match self.code {
             KeyCode::Left => "←",
@@ -84,8 +83,8 @@ impl Chord {
         sign.to_owned()
     }
 
-    /// One way to say it: a letter says by itself whether Shift was held, and Shift with Tab is a key of its
-    /// own to some terminals.
+    /// Normalizes Shift: a character's case already encodes it, and some terminals send Shift-Tab as a
+    /// separate key.
     fn normal(self) -> Self {
         let known = KeyModifiers::CONTROL | KeyModifiers::ALT | KeyModifiers::SHIFT;
         let modifiers = self.modifiers & known;
@@ -122,7 +121,7 @@ impl FromStr for Chord {
             (Some(letter), None) if !letter.is_control() => KeyCode::Char(letter),
             _ => named(rest).ok_or_else(|| InvalidKey(text.to_owned()))?,
         };
-        // Shift and a letter is the great letter, as the terminal says it.
+        // Terminals report Shift plus a letter as the uppercase letter.
         let code = match code {
             KeyCode::Char(letter) if modifiers.contains(KeyModifiers::SHIFT) => {
                 KeyCode::Char(letter.to_ascii_uppercase())

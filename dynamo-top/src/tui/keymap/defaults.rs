@@ -5,7 +5,7 @@ use crossterm::event::KeyCode;
 use super::{Action, Binding, Chord, Context};
 use crate::tui::pane::Pane;
 
-/// Arrows along time are the same everywhere; cursors that go sideways have letters.
+/// The left and right arrows always move in time, so horizontal cursors use `h` and `l`.
 pub(super) fn bindings() -> Vec<Binding> {
     let everywhere = everywhere().into_iter().map(|(chord, action)| (Context::Everywhere, chord, action));
     let keys = "123456789CBL".chars().zip(Pane::TABS).chain([('Z', Pane::Zones)]);

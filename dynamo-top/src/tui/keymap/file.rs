@@ -25,38 +25,32 @@ use toml::de::{DeTable, DeValue};
 
 use super::{Action, Binding, Chord, Context, END, Keymap};
 
-/// One thing that is wrong in the file.
+/// One error in a key-map file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeymapError {
-    /// In which line, from 1.
+    /// One-based.
     pub line: usize,
-    /// What is wrong.
     pub reason: String,
 }
 
 /// The key-map file is unreadable or invalid.
 #[derive(Debug, thiserror::Error)]
 pub enum KeymapLoadError {
-    /// It cannot be read.
     #[error("cannot read {}: {source}", .path.display())]
     Unreadable {
-        /// Which file.
         path: PathBuf,
-        /// What the operating system said.
         source: io::Error,
     },
-    /// Something in it is wrong.
     #[error("invalid key bindings in {}", .path.display())]
     Invalid {
-        /// Which file.
         path: PathBuf,
-        /// Everything that is wrong, by line.
+        /// Sorted by line.
         errors: Vec<KeymapError>,
     },
 }
 
 impl KeymapLoadError {
-    /// Every complaint with file and line, a line each.
+    /// Lists the errors one per line, with file name and line number.
     pub fn cause(&self) -> Option<String> {
         match self {
             Self::Invalid { path, errors } => {
@@ -74,21 +68,20 @@ impl fmt::Display for KeymapError {
     }
 }
 
-/// Keys that the file binds, and where it says so.
+/// A binding from the file, with its line number.
 struct Rebound {
     binding: Binding,
     line: usize,
 }
 
 impl Keymap {
-    /// Where the file is looked for unless somebody says otherwise; `None`: there is no home directory.
+    /// The default location of the file; `None` without a home directory.
     pub fn default_path() -> Option<PathBuf> {
         let base = etcetera::choose_base_strategy().ok()?;
         Some(base.config_dir().join("dynamo").join("top.toml"))
     }
 
-    /// The keys that a file binds; without one, those of [`Keymap::default_path`] if it is there, else the
-    /// default ones.
+    /// Loads `path`, or else [`Keymap::default_path`]. A missing file yields the default bindings.
     pub fn load(path: Option<&Path>) -> Result<Self, KeymapLoadError> {
         let Some(path) = path.map(Path::to_owned).or_else(Self::default_path) else {
             return Ok(Self::default());
@@ -96,7 +89,7 @@ impl Keymap {
         Self::read(&path, true)
     }
 
-    /// The keys of this very file; it must be there unless it `is_optional`.
+    /// Reads a key-map file, which must exist unless `is_optional`.
     pub fn read(path: &Path, is_optional: bool) -> Result<Self, KeymapLoadError> {
         match files::read_text(path) {
             Ok(text) => Self::parse(&text)
@@ -106,7 +99,7 @@ impl Keymap {
         }
     }
 
-    /// The default keys, and what `text` binds otherwise.
+    /// Applies the bindings in `text` on top of the defaults.
     pub fn parse(text: &str) -> Result<Self, Vec<KeymapError>> {
         let table = DeTable::parse(text).map_err(|error| {
             let at = error.span().map_or(0, |span| span.start);
@@ -121,7 +114,7 @@ impl Keymap {
 struct Reader<'a> {
     text: &'a str,
     rebound: Vec<Rebound>,
-    /// Whose default keys are gone.
+    /// The actions whose default keys the file replaces.
     replaced: Vec<(Context, Action)>,
     errors: Vec<KeymapError>,
 }
@@ -210,8 +203,8 @@ impl Reader<'_> {
         Err(self.errors)
     }
 
-    /// Whether a binding takes away the key of one that the file wants: in the same context, or in a pane,
-    /// where it goes before what is bound everywhere. What the file itself binds in a pane is meant to.
+    /// Whether `other` conflicts with a user binding: it uses the key in the same context, or is a pane
+    /// default that would shadow a global binding. Shadowing by the user's own pane bindings is intentional.
     fn takes(&self, other: &Binding, wanted: &Binding) -> bool {
         let is_default = !self.replaced.contains(&(other.context, other.action));
         let is_nearer = wanted.context == Context::Everywhere && matches!(other.context, Context::Pane(_));

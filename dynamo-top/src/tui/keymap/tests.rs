@@ -131,7 +131,7 @@ fn a_key_that_panes_bind_already_does_not_work_everywhere() {
             "line 2: cannot bind `l` to `live`: already bound to `right` (overview, ring, matrix); rebind that action too"
         ]
     );
-    // Whoever says so means it.
+    // An explicit pane binding may shadow a global one.
     let text =
         "[everywhere]\nlive = 'l'\n[overview]\nright = 'x'\n[ring]\nright = 'l'\n[matrix]\nright = 'x'\n";
     let keymap = Keymap::parse(text).unwrap();

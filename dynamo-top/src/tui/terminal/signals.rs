@@ -11,18 +11,17 @@ const STOP_AND_CONTINUE: (i32, i32) = (20, 18);
 #[cfg(not(target_os = "linux"))]
 const STOP_AND_CONTINUE: (i32, i32) = (18, 19);
 
-/// What a signal wants.
+/// The action that a signal requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Interruption {
-    /// SIGTERM, SIGINT, SIGHUP, SIGQUIT: restore the terminal and end.
+    /// SIGTERM, SIGINT, SIGHUP, SIGQUIT: restore the terminal and exit.
     End,
-    /// SIGTSTP: give it back and stop.
+    /// SIGTSTP: restore the terminal and suspend.
     Suspend,
-    /// SIGCONT: somebody else had the terminal.
+    /// SIGCONT: set the terminal up again.
     Continue,
 }
 
-/// Listens to signals.
 pub struct Signals {
     terminate: Signal,
     interrupt: Signal,
@@ -33,7 +32,7 @@ pub struct Signals {
 }
 
 impl Signals {
-    /// From now on signals are events, and no longer do what they do by default.
+    /// Installs handlers, replacing the signals' default actions.
     pub fn listen() -> io::Result<Self> {
         let (stop, proceed) = STOP_AND_CONTINUE;
         Ok(Self {
@@ -46,7 +45,7 @@ impl Signals {
         })
     }
 
-    /// Waits for one. Nothing is lost when the waiting is broken off.
+    /// Waits for the next signal. Cancel safe.
     pub async fn next(&mut self) -> Interruption {
         tokio::select! {
             _ = self.terminate.recv() => Interruption::End,

@@ -4,7 +4,6 @@ use ratatui::style::Color;
 
 use super::{Role, Scheme};
 
-/// Red, green, blue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Rgb(pub u8, pub u8, pub u8);
 
@@ -14,7 +13,7 @@ impl From<Rgb> for Color {
     }
 }
 
-/// `None`: as the terminal writes text.
+/// `None` means the terminal's default foreground.
 pub(super) fn rgb(scheme: Scheme, role: Role) -> Option<Rgb> {
     let by_scheme = |dark, light, colour_blind| {
         Some(match scheme {
@@ -45,7 +44,7 @@ pub(super) fn sixteen(scheme: Scheme, role: Role) -> Option<Color> {
         Scheme::ColourBlind => (Color::LightBlue, Color::LightYellow, Color::LightRed),
     };
     match role {
-        // Bright black is nothing on some consoles; dim is a modifier there.
+        // Bright black is invisible on some consoles, so dim roles use a modifier.
         Role::Text | Role::Title | Role::Selected | Role::Dim | Role::Gap => None,
         Role::Focus | Role::Accent => Some(if is_light { Color::Blue } else { Color::Cyan }),
         Role::Good => Some(good),
@@ -57,8 +56,8 @@ pub(super) fn sixteen(scheme: Scheme, role: Role) -> Option<Color> {
     }
 }
 
-/// From the coldest to the hottest. In each the brightness alone tells the order, whatever colours an eye
-/// sees.
+/// Gradient stops from coldest to hottest. Brightness is monotonic, so the order is readable without colour
+/// vision.
 fn anchors(scheme: Scheme) -> [Rgb; 6] {
     match scheme {
         Scheme::Dark => [
@@ -88,7 +87,7 @@ fn anchors(scheme: Scheme) -> [Rgb; 6] {
     }
 }
 
-/// `level` from 0 to 1.
+/// Interpolates the gradient at `level`, from 0 to 1.
 pub(super) fn heat(scheme: Scheme, level: f64) -> Rgb {
     let anchors = anchors(scheme);
     let steps = 5.0;
@@ -99,7 +98,7 @@ pub(super) fn heat(scheme: Scheme, level: f64) -> Rgb {
     let between = place - whole(lower);
     match (anchors.get(lower), anchors.get(upper)) {
         (Some(cold), Some(hot)) => mixed(*cold, *hot, between),
-        // Invariant: `upper` is 1 to 5, and there are six.
+        // Unreachable: `upper` is in `1..=5` and there are six stops.
         _ => Rgb(255, 255, 255),
     }
 }
@@ -130,7 +129,7 @@ pub(super) fn heat_sixteen(scheme: Scheme, level: f64) -> Color {
     steps.get(at).copied().unwrap_or(Color::White)
 }
 
-/// The nearest of the 6x6x6 cube and of the 24 greys; the first sixteen look different everywhere.
+/// The nearest colour in the 6x6x6 cube or the 24 greys. Avoids the first 16, which vary between terminals.
 pub(super) fn nearest_indexed(Rgb(red, green, blue): Rgb) -> Color {
     const LEVELS: [u8; 6] = [0, 95, 135, 175, 215, 255];
     let nearest = |value: u8| {
@@ -142,7 +141,7 @@ pub(super) fn nearest_indexed(Rgb(red, green, blue): Rgb) -> Color {
         [(red, r), (green, g), (blue, b)].iter().map(|(x, y)| u32::from(x.abs_diff(*y)).pow(2)).sum::<u32>()
     };
     let cube = (away((r_level, g_level, b_level)), 16 + 36 * r + 6 * g + b);
-    // The nearest grey is as bright as the colour is on average, or the step above that.
+    // The nearest grey is one of the two steps around the mean of the channels.
     let average = (u16::from(red) + u16::from(green) + u16::from(blue)) / 3;
     let below = u8::try_from(average.saturating_sub(8) / 10).unwrap_or(u8::MAX).min(22);
     let greys =

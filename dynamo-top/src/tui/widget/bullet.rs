@@ -9,30 +9,26 @@ use super::Skin;
 use super::paint::{cells, dot};
 use crate::tui::theme::Role;
 
-/// Three amounts of one kind, in the unit of `full`. `None`: nobody says.
+/// The values of a bullet chart, in the unit of `full`. `None` is unknown.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Amounts {
-    /// What is owned.
     pub owned: Option<f64>,
-    /// What is carried.
     pub load: Option<f64>,
-    /// What should be owned.
+    /// The intended value of `owned`.
     pub target: Option<f64>,
     /// The amount at which the bar is full.
     pub full: f64,
 }
 
-/// The bar; one row, however high the area is.
+/// A bullet chart, drawn on the first row of its area.
 #[derive(Debug, Clone, Copy)]
 pub struct Bullet {
-    /// What it shows.
     pub amounts: Amounts,
-    /// With what it is drawn.
     pub skin: Skin,
 }
 
 impl Bullet {
-    /// What its parts mean, for a legend.
+    /// Explains the chart's glyphs.
     pub fn legend(skin: Skin) -> String {
         let glyphs = skin.glyphs;
         let (full, over, under, target) =

@@ -8,12 +8,10 @@ use super::Skin;
 use super::paint::{put, width};
 use crate::tui::theme::Role;
 
-/// One key and what it does.
+/// A key and its action's label.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Hint {
-    /// The key, as it is written on the keyboard.
     pub key: String,
-    /// What it does, in a word.
     pub does: String,
 }
 
@@ -22,7 +20,7 @@ impl Hint {
         width(&self.key).saturating_add(width(&self.does)).saturating_add(self.gap())
     }
 
-    /// A sign alone needs no blank to be told from the word behind it.
+    /// A single symbol needs no space before its label.
     fn gap(&self) -> u16 {
         let mut letters = self.key.chars();
         let is_sign =
@@ -34,20 +32,19 @@ impl Hint {
 /// One line of hints.
 #[derive(Debug, Clone, Copy)]
 pub struct Footer<'a> {
-    /// The most wanted first; the last one is always shown.
+    /// Most important first. The last one is always shown.
     pub hints: &'a [Hint],
-    /// With what it is drawn.
     pub skin: Skin,
 }
 
 impl Footer<'_> {
-    /// Which hint is drawn where, for the mouse: index and area.
+    /// The index and area of each visible hint, for hit testing.
     pub fn places(&self, area: Rect) -> Vec<(usize, Rect)> {
         let Some((last, others)) = self.hints.split_last() else { return Vec::new() };
         let mut places = Vec::new();
         let mut x = 0u16;
         for (index, hint) in others.iter().enumerate() {
-            // Behind each: two blanks, and then still space for the last.
+            // Reserve two spaces and room for the last hint.
             if x.saturating_add(hint.width()).saturating_add(2).saturating_add(last.width()) > area.width {
                 break;
             }

@@ -17,74 +17,69 @@ use crate::tui::theme::Role;
 pub use axis::{Mark, Tick};
 pub use rows::{Bucket, Rows};
 
-/// Columns for the durations and the line beside them.
+/// The width of the latency labels and the axis line.
 const GUTTER: u16 = 7;
 
-/// Narrower than this there is no gutter.
+/// The minimum width for showing the gutter.
 const WIDTH_WITH_GUTTER: u16 = 18;
 
-/// Lower than this there is no axis.
+/// The minimum height for showing the time axis.
 const HEIGHT_WITH_AXIS: u16 = 4;
 
-/// From this count on a cell is drawn beside larger ones.
+/// Smaller counts are drawn only if they are the largest in their column.
 const COUNT_LEAST: f64 = 0.1;
 
-/// A cell.
+/// The position of a cell.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Cursor {
-    /// Index of the column, the oldest being 0.
+    /// Zero is the oldest column.
     pub column: usize,
-    /// Row from below; `None`: the whole column.
+    /// Counted from the bottom. `None` selects the whole column.
     pub row: Option<u16>,
 }
 
-/// What a cell says.
+/// The latency range and request count of a cell.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Reading {
-    /// Lower bound of the durations, microseconds.
     pub low_us: f64,
-    /// Upper bound, microseconds.
     pub high_us: f64,
-    /// How many of them there were; `None`: there is no data.
+    /// `None` if there is no data.
     pub count: Option<f64>,
 }
 
-/// The heat map.
 #[derive(Debug, Clone, Copy)]
 pub struct Heatmap<'a> {
-    /// What was counted, oldest first, a column each; the newest are shown. `None`: there is no data.
+    /// One histogram per column, oldest first, with `None` for gaps. The newest that fit are shown.
     pub columns: &'a [Option<&'a [Bucket]>],
-    /// Where the line stands, microseconds.
+    /// The position of the objective line.
     pub objective_us: Option<f64>,
-    /// Which durations are shown, microseconds; `None`: those that there are.
+    /// The latency range to show; `None` fits the data.
     pub range_us: Option<(f64, f64)>,
-    /// What happened when.
+    /// Event markers.
     pub marks: &'a [Mark],
-    /// Times on the axis.
+    /// Time labels.
     pub ticks: &'a [Tick],
-    /// The cell that is read out.
     pub cursor: Option<Cursor>,
-    /// With what it is drawn.
     pub skin: Skin,
 }
 
-/// Where the parts of a heat map lie.
+/// The geometry of a heat map.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Layout {
-    /// The cells alone.
+    /// The plot area.
     pub cells: Rect,
-    /// The line below them; empty if there is none.
+    /// The time axis below it; empty if hidden.
     pub axis: Rect,
-    /// Index of the column that is drawn leftmost.
+    /// The index of the leftmost visible column.
     pub first: usize,
-    /// Columns of cells that stay empty at the left, as there is not that much data.
+    /// Blank columns on the left when the data does not fill the plot.
     pub lead: u16,
-    /// Which durations a row stands for.
+    /// The latency range of each row.
     pub rows: Rows,
 }
 
 impl Layout {
-    /// The cell at this place of the screen.
+    /// The cell at a screen position.
     pub fn at(&self, column: u16, row: u16) -> Option<Cursor> {
         if !self.cells.contains((column, row).into()) {
             return None;
@@ -93,7 +88,7 @@ impl Layout {
         Some(Cursor { column: self.first + usize::from(column), row: Some(self.cells.bottom() - 1 - row) })
     }
 
-    /// Column within the cells, if it is shown.
+    /// A column's offset within the plot, if it is visible.
     fn x(&self, column: usize) -> Option<u16> {
         let x = fit(column.checked_sub(self.first)?).checked_add(self.lead)?;
         (x < self.cells.width).then_some(x)
@@ -101,7 +96,6 @@ impl Layout {
 }
 
 impl Heatmap<'_> {
-    /// Where what lies in this area.
     pub fn plan(&self, area: Rect) -> Layout {
         let gutter = if area.width >= WIDTH_WITH_GUTTER { GUTTER } else { 0 };
         let below = u16::from(area.height >= HEIGHT_WITH_AXIS);
@@ -114,7 +108,7 @@ impl Heatmap<'_> {
         Layout { cells, axis, first, lead, rows }
     }
 
-    /// What the cell under the cursor says; without a row, the whole column.
+    /// The value under the cursor, or the column's total if no row is selected.
     pub fn read(&self, area: Rect, cursor: Cursor) -> Reading {
         let rows = self.plan(area).rows;
         let buckets = self.columns.get(cursor.column).copied().flatten();
@@ -142,7 +136,7 @@ impl Heatmap<'_> {
         for row in 0..plan.rows.count() {
             let y = plan.rows.count() - 1 - row;
             let is_objective = objective == Some(row);
-            // Every row when there are few; every second one when they lie close.
+            // Label every row of a short map, and every other row of a tall one.
             if is_objective || plan.rows.count() <= 8 || row % 2 == 0 {
                 let role = if is_objective { Role::Objective } else { Role::Dim };
                 let label = format!("{:>5}", short_millis(plan.rows.bounds(row).0));
@@ -172,7 +166,7 @@ impl Heatmap<'_> {
         let bottom = plan.cells.height.saturating_sub(1);
         let most = counts.iter().copied().fold(0.0, f64::max);
         for (row, count) in (0..plan.cells.height).zip(counts) {
-            // The sliver of a bucket that only just reaches into a row is nothing that happened there.
+            // Ignore the tiny share of a bucket that barely overlaps a row.
             if *count > 0.0 && (*count >= COUNT_LEAST || *count >= most) {
                 let level = heat(*count, hottest);
                 dot(
@@ -192,7 +186,7 @@ impl Heatmap<'_> {
         }
     }
 
-    /// Below the counts, so that it hides none.
+    /// Drawn before the cells, so that it never hides data.
     fn draw_objective(&self, buf: &mut Buffer, plan: &Layout) {
         let Some(row) = self.objective_us.and_then(|us| plan.rows.row_of(us)) else { return };
         let Some(y) = plan.cells.height.checked_sub(1 + row) else { return };

@@ -8,25 +8,21 @@ use super::Skin;
 use super::paint::{dot, fit, put, shortened, width};
 use crate::tui::theme::Role;
 
-/// A heading, and below it lines of a key and what it does.
+/// A heading and its `(keys, description)` lines.
 pub type Section = (String, Vec<(String, &'static str)>);
 
-/// The help.
 #[derive(Debug, Clone, Copy)]
 pub struct Help<'a> {
-    /// The heading.
     pub title: &'a str,
-    /// What is bound, as [`Keymap::help`](crate::tui::keymap::Keymap::help) says it.
+    /// The bindings from [`Keymap::help`](crate::tui::keymap::Keymap::help).
     pub sections: &'a [Section],
     /// Lines below the keys.
     pub notes: &'a [String],
-    /// How many lines are scrolled away.
+    /// The scroll offset, in lines.
     pub scroll: usize,
-    /// With what it is drawn.
     pub skin: Skin,
 }
 
-/// One line of it.
 enum HelpLine<'a> {
     Heading(&'a str),
     Key(&'a str, &'a str),
@@ -34,14 +30,14 @@ enum HelpLine<'a> {
     Blank,
 }
 
-/// Widest that a column of keys and words is drawn.
+/// The maximum width of a column of keys and descriptions.
 const COLUMN_MAX: u16 = 68;
 
-/// Between two columns.
+/// The gap between columns.
 const SPACE: u16 = 3;
 
 impl Help<'_> {
-    /// How far it can be scrolled in this area: then its last line is in sight.
+    /// The scroll offset at which the last line becomes visible.
     pub fn scroll_max(&self, area: Rect) -> usize {
         let inner = inner(area);
         let lines = self.lines().len().div_ceil(usize::from(self.columns(inner).0));
@@ -64,13 +60,13 @@ impl Help<'_> {
         lines
     }
 
-    /// Columns of the keys in front of the words.
+    /// The width of the longest key list.
     fn key_width(&self) -> u16 {
         let keys = self.sections.iter().flat_map(|(_, keys)| keys.iter().map(|(key, _)| width(key)));
         keys.max().unwrap_or(0)
     }
 
-    /// How many columns of lines there are, and how wide each is.
+    /// The number of text columns and their width.
     fn columns(&self, inner: Rect) -> (u16, u16) {
         let description =
             self.sections.iter().flat_map(|(_, keys)| keys.iter().map(|(_, description)| width(description)));
@@ -131,7 +127,7 @@ impl Widget for &Help<'_> {
     }
 }
 
-/// Below the title, with a blank column at each side where there is space for one.
+/// The area below the title, with side margins if they fit.
 fn inner(area: Rect) -> Rect {
     let margin = u16::from(area.width > 20);
     let height = area.height.saturating_sub(1);

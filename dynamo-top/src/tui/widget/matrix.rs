@@ -9,21 +9,17 @@ use super::Skin;
 use super::paint::{fit, put, shortened, width};
 use crate::tui::theme::Role;
 
-/// What a cell says.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Cell {
-    /// A few letters.
     pub text: String,
-    /// How they look.
     pub shade: Shade,
 }
 
-/// How a cell looks.
+/// The style of a cell.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Shade {
-    /// By what it means.
     Role(Role),
-    /// By how much it is, 0 to 1.
+    /// An intensity from 0 to 1.
     Heat(f64),
 }
 
@@ -36,27 +32,25 @@ impl Shade {
     }
 }
 
-/// The matrix.
 #[derive(Debug, Clone, Copy)]
 pub struct Matrix<'a> {
-    /// Stands in the corner: what rows and columns are.
+    /// The top-left label, which describes the axes.
     pub corner: &'a str,
-    /// Names of the rows.
+    /// Row labels.
     pub rows: &'a [String],
-    /// Names of the columns.
+    /// Column labels.
     pub columns: &'a [String],
-    /// A row of cells each; what is missing stays empty.
+    /// Row-major. Missing cells are left blank.
     pub cells: &'a [Vec<Cell>],
     /// Row and column of the cursor.
     pub cursor: Option<(usize, usize)>,
-    /// With what it is drawn.
     pub skin: Skin,
 }
 
-/// Longest name of a row or of a column that is written out.
+/// Longer labels are truncated.
 const NAME_MAX: u16 = 14;
 
-/// Where columns and rows lie.
+/// Column widths and the visible rows and columns.
 struct Layout {
     names: u16,
     column: u16,
@@ -74,7 +68,7 @@ impl Matrix<'_> {
         let heading = self.columns.iter().map(|name| width(name)).max().unwrap_or(1).min(NAME_MAX);
         let room = area.width.saturating_sub(names);
         let columns = fit(self.columns.len().max(1));
-        // Headings give way first, the contents never.
+        // Truncate headings if necessary, but never values.
         let column =
             (room / columns).clamp(content, heading.max(content) + 1) + u16::from(room / columns <= content);
         let fitting = usize::from(room / column.max(1)).min(self.columns.len());
@@ -90,7 +84,7 @@ impl Matrix<'_> {
         }
     }
 
-    /// Row and column of the cell at this place of the area.
+    /// The row and column at a position within the area.
     pub fn at(&self, area: Rect, x: u16, y: u16) -> Option<(usize, usize)> {
         let plan = self.plan(area);
         let row = usize::from(y.checked_sub(1)?);
@@ -130,13 +124,13 @@ impl Widget for &Matrix<'_> {
     }
 }
 
-/// Column at which a text begins that ends where its column of the matrix ends.
+/// The x offset that right-aligns `text` in a column.
 fn right(plan: &Layout, place: usize, text: &str) -> u16 {
     let end = plan.names.saturating_add(fit(place + 1).saturating_mul(plan.column));
     end.saturating_sub(width(text))
 }
 
-/// The end of a name is what tells `node-1` and `node-2` apart.
+/// Truncates from the left, because names such as `node-1` and `node-2` differ at the end.
 fn tail(name: &str, columns: u16, mark: char) -> String {
     if width(name) <= columns || columns == 0 {
         return shortened(name, columns, mark);
@@ -150,7 +144,7 @@ fn tail(name: &str, columns: u16, mark: char) -> String {
     }
 }
 
-/// The first of `shown` out of `all` so that the cursor is among them.
+/// The scroll offset that keeps the cursor visible.
 fn first(cursor: usize, shown: usize, all: usize) -> usize {
     (cursor + 1).saturating_sub(shown).min(all.saturating_sub(shown))
 }

@@ -5,18 +5,18 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::Span;
 
-/// A length that fits a screen.
+/// Converts a length to cells, saturating.
 pub fn fit(length: usize) -> u16 {
     u16::try_from(length).unwrap_or(u16::MAX)
 }
 
-/// A count as a number to calculate with; beyond 2^52 it is only nearly right.
+/// Converts a count to `f64`, losing precision for very large values.
 #[expect(clippy::cast_precision_loss, reason = "what is drawn has a few hundred steps")]
 pub fn number(count: u64) -> f64 {
     count as f64
 }
 
-/// How many of `length` cells a share fills; not a number fills none.
+/// The number of cells out of `length` that a share fills. NaN fills none.
 pub fn cells(share: f64, length: u16) -> u16 {
     #[expect(
         clippy::cast_possible_truncation,
@@ -27,13 +27,12 @@ pub fn cells(share: f64, length: u16) -> u16 {
     cells.min(length)
 }
 
-/// How many columns a text takes.
+/// The display width of `text`.
 pub fn width(text: &str) -> u16 {
     fit(Span::raw(text).width())
 }
 
-/// Writes `text` into `area`, `x` columns and `y` rows from its corner, cut where the area ends. Returns the
-/// column behind it.
+/// Writes `text` at an offset within `area`, clipped to it. Returns the x offset after the text.
 pub fn put(buf: &mut Buffer, area: Rect, (x, y): (u16, u16), text: &str, style: Style) -> u16 {
     let area = area.intersection(buf.area);
     if x >= area.width || y >= area.height {
@@ -55,7 +54,7 @@ pub fn dot(buf: &mut Buffer, area: Rect, (x, y): (u16, u16), glyph: char, style:
     }
 }
 
-/// Changes how a cell looks, and leaves what it shows.
+/// Changes a cell's style but not its content.
 pub fn tint(buf: &mut Buffer, area: Rect, (x, y): (u16, u16), style: Style) {
     let area = area.intersection(buf.area);
     if x >= area.width || y >= area.height {
@@ -66,7 +65,7 @@ pub fn tint(buf: &mut Buffer, area: Rect, (x, y): (u16, u16), style: Style) {
     }
 }
 
-/// At most `columns` wide; what is cut ends with `mark`.
+/// Truncates `text` to `columns`, ending with `mark` if anything was removed.
 pub fn shortened(text: &str, columns: u16, mark: char) -> String {
     if width(text) <= columns {
         return text.to_owned();

@@ -10,55 +10,51 @@ use super::paint::{cells, dot, fit, put, shortened, width};
 use crate::text::short_millis;
 use crate::tui::theme::Role;
 
-/// The acknowledgements that came as the n-th.
+/// The latency of the nth acknowledgement.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Rank<'a> {
-    /// What it is called: `1st`.
+    /// For example, `1st`.
     pub label: &'a str,
-    /// Middle, microseconds; `None`: there were none.
+    /// `None` if there were no such acknowledgements.
     pub p50_us: Option<f64>,
-    /// 99th percentile, microseconds.
     pub p99_us: Option<f64>,
-    /// With this one the quorum was met.
+    /// Whether this acknowledgement completes the quorum.
     pub makes_quorum: bool,
 }
 
-/// How often a replica was the one with which the quorum was met.
+/// How often a replica completed the quorum.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Decider<'a> {
-    /// The replica.
     pub name: &'a str,
-    /// Share of all decisions, 0 to 1.
+    /// Its share of all quorums, from 0 to 1.
     pub share: f64,
-    /// What that means: a replica that decides much more often than its turn is the slow one.
+    /// Highlights a replica with a disproportionate share, which indicates that it is slow.
     pub role: Role,
 }
 
-/// Ranks and deciders.
 #[derive(Debug, Clone, Copy)]
 pub struct Ranks<'a> {
-    /// The first first.
+    /// In arrival order.
     pub ranks: &'a [Rank<'a>],
-    /// The one that decided most often first.
+    /// Highest share first.
     pub deciders: &'a [Decider<'a>],
-    /// With what they are drawn.
     pub skin: Skin,
 }
 
-/// Columns of a rank before its interval: label, p50, p99.
+/// The width of the label, p50 and p99 that precede a rank's interval.
 const RANK_TEXT: u16 = 19;
 
-/// Columns of a decider behind its name: a percentage.
+/// The width of the percentage after a replica's name.
 const PERCENT: u16 = 5;
 
-/// Longest name that is written out.
+/// Longer names are truncated.
 const NAME_MAX: u16 = 14;
 
-/// Narrowest bar that says anything.
+/// Narrower bars are omitted.
 const BAR_MIN: u16 = 4;
 
 impl Ranks<'_> {
-    /// Rows that everything takes.
+    /// The height needed to show everything.
     pub fn height(&self) -> u16 {
         fit(self.ranks.len()) + fit(self.deciders.len()) + u16::from(!self.deciders.is_empty())
     }
@@ -125,7 +121,7 @@ impl Widget for &Ranks<'_> {
         if self.deciders.is_empty() || y >= area.height {
             return;
         }
-        // Where it gets tight, the deciders say by their percentages what they are.
+        // Omit the heading when space is short. The percentages are clear without it.
         if area.height >= self.height() {
             put(buf, area, (0, y), "quorum decided by", self.skin.style(Role::Dim));
             y += 1;
@@ -138,7 +134,7 @@ impl Widget for &Ranks<'_> {
     }
 }
 
-/// All ranks on one logarithmic scale.
+/// The logarithmic scale shared by all ranks.
 #[derive(Debug, Clone, Copy)]
 struct Scale {
     low: f64,
@@ -151,7 +147,7 @@ impl Scale {
             ranks.iter().flat_map(|rank| [rank.p50_us, rank.p99_us]).flatten().filter(|us| us.is_finite());
         let (low, high) =
             all.map(log).fold((f64::INFINITY, f64::NEG_INFINITY), |(l, h), us| (l.min(us), h.max(us)));
-        // A power of two of air at both ends, and never a scale without a length.
+        // Pad each end by a factor of two, which also prevents an empty range.
         Self { low: low - 1.0, high: high + 1.0 }
     }
 

@@ -10,16 +10,13 @@ use super::paint::{dot, fit, number};
 use crate::tui::glyphs::Glyphs;
 use crate::tui::theme::Role;
 
-/// A sparkline.
 #[derive(Debug, Clone, Copy)]
 pub struct Spark<'a> {
-    /// The values, oldest first; `None`: there is none.
+    /// Oldest first, with `None` for gaps.
     pub values: &'a [Option<f64>],
-    /// What is drawn to the top; `None`: the greatest that is shown.
+    /// The value at full height; `None` uses the visible maximum.
     pub top: Option<f64>,
-    /// What it means.
     pub role: Role,
-    /// With what it is drawn.
     pub skin: Skin,
 }
 
@@ -29,7 +26,7 @@ impl Widget for &Spark<'_> {
         let shown = usize::from(area.width) * per_column;
         let values = self.values.get(self.values.len().saturating_sub(shown)..).unwrap_or_default();
         let top = self.top.unwrap_or_else(|| values.iter().flatten().copied().fold(0.0, f64::max));
-        // What does not fill the columns to the end leaves a half at the left one.
+        // With an odd number of values, the leftmost braille cell is half empty.
         let odd = values.len() % per_column;
         let (first, rest) = values.split_at(odd);
         let columns = (odd > 0).then_some(first).into_iter().chain(rest.chunks(per_column));

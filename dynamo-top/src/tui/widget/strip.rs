@@ -13,28 +13,26 @@ use super::paint::{self, fit, put};
 use crate::tui::glyphs::Glyphs;
 use crate::tui::theme::Role;
 
-/// Widest that a cell is drawn.
 const CELL_WIDTH_MAX: u16 = 4;
 
-/// Narrowest note that is worth its columns.
+/// Notes are omitted if less width is available.
 const NOTE_WIDTH_MIN: u16 = 12;
 
 /// One range.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub struct Cell {
-    /// How dark it is shaded, 1 being the darkest; `None`: nobody says.
+    /// The shade, from 0 to 1; `None` if unknown.
     pub load: Option<f64>,
-    /// What is happening to it.
     pub marks: Marks,
 }
 
-/// What is happening to a range; of several the first here is drawn.
+/// Status flags of a range, in priority order. Only the first that is set is drawn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "where ranges share a cell it has the marks of all")]
 pub struct Marks {
-    /// Fewer live replicas than the quorum wants.
+    /// Too few live replicas for a quorum.
     pub no_quorum: bool,
-    /// Only just as many as it wants.
+    /// Exactly a quorum of live replicas.
     pub short_quorum: bool,
     /// It is being transferred.
     pub transfer: bool,
@@ -63,18 +61,16 @@ impl Marks {
     }
 }
 
-/// The strip.
 #[derive(Debug, Clone, Copy)]
 pub struct Strip<'a> {
-    /// The ranges in the order of the tokens.
+    /// The ranges in token order.
     pub cells: &'a [Cell],
     /// The range that the cursor is on.
     pub cursor: Option<usize>,
-    /// What the cursor reads out; a line below the strip.
+    /// Details of the selected range, shown below the strip.
     pub readout: Option<&'a str>,
-    /// Written beside the strip if there is space: a note a row.
+    /// Shown beside the strip if there is space, one per line.
     pub notes: &'a [String],
-    /// With what it is drawn.
     pub skin: Skin,
 }
 
@@ -87,16 +83,15 @@ pub struct StripLayout {
     pub per_row: usize,
     /// Rows of cells.
     pub rows: usize,
-    /// Columns that a cell takes.
     cell_width: u16,
-    /// Columns before the first cell.
+    /// The width of the row labels.
     gutter: u16,
-    /// Lines that a row of cells takes: with a line of marks below it, or without.
+    /// Screen lines per row: two if markers have their own line, otherwise one.
     lines: u16,
 }
 
 impl StripLayout {
-    /// Lays `ranges` out in so many columns and rows; `None` where nothing fits at all.
+    /// Lays out `ranges` in the given size. Returns `None` if any argument is zero.
     pub fn of(ranges: usize, width: u16, height: u16) -> Option<Self> {
         if ranges == 0 || width == 0 || height == 0 {
             return None;
@@ -116,7 +111,7 @@ impl StripLayout {
         }
     }
 
-    /// Uses what space is left: fewer and wider cells a row, and lines for marks.
+    /// Uses spare space for fewer, wider cells per row and for marker lines.
     fn widened(mut self, cells: usize, usable: usize, height: u16) -> Self {
         while self.per_row.is_multiple_of(2) && self.per_row >= 32 {
             let per_row = self.per_row / 2;
@@ -131,7 +126,7 @@ impl StripLayout {
         self
     }
 
-    /// Which ranges the cell at this place of the area shows.
+    /// The ranges shown at a position within the area.
     pub fn at(&self, x: u16, y: u16) -> Option<Range<usize>> {
         let column = usize::from(x.checked_sub(self.gutter)? / self.cell_width);
         let row = usize::from(y / self.lines);
@@ -142,7 +137,7 @@ impl StripLayout {
         Some(first..first + self.merged)
     }
 
-    /// Lines that are drawn, without the readout.
+    /// The height, excluding the readout.
     pub fn height(&self) -> u16 {
         fit(self.rows).saturating_mul(self.lines)
     }
@@ -163,7 +158,7 @@ impl StripLayout {
 }
 
 impl Strip<'_> {
-    /// How it is laid out in this area, for the mouse and for steps of the cursor.
+    /// The layout for an area, used for hit testing and cursor movement.
     pub fn layout(&self, area: Rect) -> Option<StripLayout> {
         let below = u16::from(self.readout.is_some() && area.height > 2);
         StripLayout::of(self.cells.len(), area.width, area.height - below)
@@ -184,7 +179,7 @@ impl Strip<'_> {
         }
         let below = y + layout.lines - 1;
         if let Some((glyph, role)) = sign {
-            // Without a line of its own a mark lies over its cell.
+            // Without a marker line, the marker replaces the cell's glyph.
             paint::dot(buf, area, (x, below), glyph, self.skin.style(role));
         }
         if has_cursor {
@@ -247,7 +242,7 @@ impl Widget for &Strip<'_> {
     }
 }
 
-/// A note in lines of at most so many columns, as far as its words allow; those after the first are indented.
+/// Word-wraps a note to `columns`, indenting continuation lines. Long words are not split.
 fn wrapped(note: &str, columns: u16) -> Vec<String> {
     let mut lines = Vec::new();
     let mut line = String::new();
@@ -269,7 +264,7 @@ fn power_below(number: usize) -> usize {
     number.checked_ilog2().map_or(1, |power| 1 << power)
 }
 
-/// Which share of the token space lies before this row.
+/// A row's label: the fraction of the token space that precedes it.
 fn fraction(row: usize, rows: usize, glyphs: Glyphs) -> String {
     if row == 0 {
         return "0".to_owned();
@@ -279,7 +274,7 @@ fn fraction(row: usize, rows: usize, glyphs: Glyphs) -> String {
     let vulgar = match (above, below) {
         (1, 4) => "¼",
         (1, 2) => "½",
-        // The font of a console has only these two.
+        // The console font has only the two fractions above.
         _ if glyphs == Glyphs::Console => "",
         (1, 8) => "⅛",
         (3, 8) => "⅜",

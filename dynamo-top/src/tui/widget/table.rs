@@ -17,40 +17,34 @@ use super::paint::{put, shortened, width};
 use super::spark::Spark;
 use crate::tui::theme::Role;
 
-/// What stands in a cell.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Content {
-    /// Words or a number.
     Text(String),
-    /// Owned, load and target.
+    /// A bullet chart.
     Bullet(Amounts),
-    /// The course of a number.
+    /// A sparkline.
     Spark(Vec<Option<f64>>),
 }
 
-/// A cell.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Cell {
-    /// What stands in it.
     pub content: Content,
-    /// What it means.
     pub role: Role,
-    /// By what it is sorted; `None`: by its text, behind all that have a number.
+    /// The numeric sort key. Cells without one sort last, by text.
     pub key: Option<f64>,
 }
 
 impl Cell {
-    /// Plain words, sorted as such.
+    /// A cell that sorts by its text.
     pub fn text(text: impl Into<String>) -> Self {
         Self { content: Content::Text(text.into()), role: Role::Text, key: None }
     }
 
-    /// A number as it is written, and as it is sorted.
+    /// A formatted number with its sort key.
     pub fn number(text: impl Into<String>, key: Option<f64>) -> Self {
         Self { content: Content::Text(text.into()), role: Role::Text, key }
     }
 
-    /// With this meaning.
     #[must_use]
     pub fn role(mut self, role: Role) -> Self {
         self.role = role;
@@ -61,32 +55,29 @@ impl Cell {
 /// The table: a line of headings, then the rows.
 #[derive(Debug, Clone, Copy)]
 pub struct Table<'a> {
-    /// The columns.
     pub columns: &'a [Column],
-    /// The rows in the order in which they are shown: see [`order()`].
+    /// In display order. See [`order()`].
     pub rows: &'a [Vec<Cell>],
-    /// By which column they are sorted, for the sign in its heading.
+    /// Only selects the indicator in the heading. The caller sorts the rows.
     pub sort: Option<Sort>,
-    /// The chosen row; the table scrolls so that it is shown.
+    /// The table scrolls to keep this row visible.
     pub selected: Option<usize>,
-    /// With what it is drawn.
     pub skin: Skin,
 }
 
-/// What of a table was hit.
+/// A clickable part of a table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Hit {
     /// The heading of a column.
     Heading(usize),
-    /// A row.
     Row(usize),
 }
 
-/// Columns before the first: the sign of the chosen row, and a blank.
+/// The left margin: the selection marker and a space.
 const MARGIN: u16 = 2;
 
 impl Table<'_> {
-    /// Where everything stands that can be hit.
+    /// The clickable areas.
     pub fn hits(&self, area: Rect) -> impl Iterator<Item = (Rect, Hit)> {
         let first = self.first(area);
         let rows = (1..area.height).zip(first..self.rows.len());
@@ -97,14 +88,14 @@ impl Table<'_> {
     fn headings(&self, area: Rect) -> impl Iterator<Item = (Rect, Hit)> + use<> {
         let laid = columns::lay(self.columns, area.width.saturating_sub(MARGIN));
         laid.into_iter().map(move |laid| {
-            // The margin belongs to the first.
+            // The first heading includes the margin.
             let from = if laid.x == 0 { 0 } else { MARGIN + laid.x };
             let width = MARGIN + laid.x + laid.width - from;
             (Rect::new(area.x + from, area.y, width, 1).intersection(area), Hit::Heading(laid.column))
         })
     }
 
-    /// Which row is shown first.
+    /// The index of the first visible row.
     fn first(&self, area: Rect) -> usize {
         let shown = usize::from(area.height.saturating_sub(1));
         let selected = self.selected.unwrap_or(0);
@@ -119,7 +110,7 @@ impl Table<'_> {
         let sort = self.sort.filter(|sort| sort.column == laid.column);
         let style = self.skin.style(if sort.is_some() { Role::Accent } else { Role::Dim });
         if let Some(sort) = sort {
-            // In the blank before the title, so that it is not cut.
+            // Use the gap before the title, so that the indicator is never truncated.
             let sign = if sort.descends { glyphs.descending() } else { glyphs.ascending() };
             put(buf, area, (x - 1, 0), &sign.to_string(), style);
         }
@@ -179,7 +170,7 @@ impl Widget for &Table<'_> {
         }
         if first + usize::from(area.height.saturating_sub(1)) < self.rows.len() && area.height > 1 {
             let more = self.skin.glyphs.cut().to_string();
-            // Beside the sign of the chosen row, which may be the last that is shown.
+            // Draw at x = 1, because the last visible row may have the selection marker.
             put(buf, area, (1, area.height - 1), &more, self.skin.style(Role::Dim));
         }
     }

@@ -13,20 +13,20 @@ use shared::text;
 pub use self::text_reader::TextReader;
 use crate::pki::pem;
 
-/// Most bytes of a file of settings, certificates or keys: hundreds of times what they have.
+/// The size limit for configuration, certificate and key files, far above their normal size.
 pub const TEXT_BYTES_MAX: usize = 1024 * 1024;
 
-/// The bits that let anyone but the owner in.
+/// The permission bits for group and others.
 const GROUP_AND_OTHERS: u32 = 0o077;
 const GROUP_READ: u32 = 0o040;
 
-/// The text of a file of settings, however it was saved ([`shared::text`]). One that is longer than any of them is refused
-/// before it is read to its end: it may have none.
+/// Reads a configuration file in any encoding that [`shared::text`] supports. Fails as soon as the size limit
+/// is exceeded, because the file may be an endless stream.
 pub fn read_text(path: &Path) -> io::Result<String> {
     text::decode(&read(path)?).map_err(|error| io::Error::new(ErrorKind::InvalidData, error))
 }
 
-/// The text of a file of certificates and keys, with their markers on lines of their own. Nothing of it is in an error.
+/// Reads a PEM file and normalizes its line breaks. Errors never include the file's contents.
 pub fn read_pem(path: &Path) -> io::Result<String> {
     pem::read(&read(path)?).map_err(|reason| io::Error::new(ErrorKind::InvalidData, reason))
 }
@@ -41,9 +41,10 @@ fn read(path: &Path) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Writes a file of the given mode in place of any that is there; its folder is made with mode 0700 if it is missing.
+/// Atomically creates or replaces a file with the given mode. Missing directories are created with mode 0700.
 ///
-/// The contents go to a second file first, are synced, and then take the name: a crash leaves the old file or the new.
+/// Writes and syncs a temporary file before renaming it, so a crash leaves either the old or the new
+/// contents.
 pub(crate) fn write(path: &Path, contents: &str, mode: u32) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(parent_dir(path))?;
     let mut beside = path.as_os_str().to_owned();
@@ -55,7 +56,8 @@ pub(crate) fn write(path: &Path, contents: &str, mode: u32) -> io::Result<()> {
     }
     let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(beside)?;
     if let Ok(old) = fs::symlink_metadata(path) {
-        // A key that root renews has to stay readable for its node. Others may not give files away, and keep theirs.
+        // Preserve ownership, so that a key renewed by root stays readable by the node. For other users this
+        // may fail, and they keep the file.
         if fchown(&file, Some(old.uid()), Some(old.gid())).is_ok() && is_shared_with_group_only(old.mode()) {
             file.set_permissions(Permissions::from_mode(mode | GROUP_READ))?;
         }
@@ -65,7 +67,7 @@ pub(crate) fn write(path: &Path, contents: &str, mode: u32) -> io::Result<()> {
     take_place(beside, path)
 }
 
-/// Gives a file that is written and synced the name of another, in its place: a crash leaves the one or the other.
+/// Durably renames an already synced file over `path`. A crash leaves either the old or the new file.
 pub fn take_place(beside: &Path, path: &Path) -> io::Result<()> {
     fs::rename(beside, path)?;
     sync_directory(parent_dir(path))
@@ -83,7 +85,7 @@ fn parent_dir(path: &Path) -> &Path {
     path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
-/// The mode of a file that group or others may use; `None` if it is its owner's alone.
+/// Returns a file's mode if group or others have any access to it.
 pub(crate) fn exposed(path: &Path) -> io::Result<Option<u32>> {
     let mode = fs::metadata(path)?.mode() & 0o7777;
     Ok((mode & GROUP_AND_OTHERS != 0).then_some(mode))
@@ -103,7 +105,7 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("node.key");
         write(&path, "old", 0o600).unwrap();
-        // Only root can, and only root could take it away.
+        // This succeeds only as root, the only case in which ownership could be lost.
         _ = std::os::unix::fs::chown(&path, Some(4321), Some(4321));
         let before = fs::metadata(&path).unwrap();
         write(&path, "new", 0o600).unwrap();

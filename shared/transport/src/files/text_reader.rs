@@ -5,25 +5,25 @@ use std::io::{self, ErrorKind, Read};
 
 use shared::text::{self, Encoding, NotText};
 
-/// How much of UTF-16 is turned at once.
+/// The amount of UTF-16 transcoded at a time.
 const CHUNK_BYTES: usize = 16 * 1024;
 
-/// The text of another reader as UTF-8.
+/// Wraps a reader and yields its text as UTF-8.
 #[derive(Debug)]
 pub struct TextReader<R> {
     source: R,
     encoding: Encoding,
-    /// UTF-8 that waits to be taken, and how much of it was.
+    /// Buffered UTF-8, of which `taken` bytes have been read.
     ready: Vec<u8>,
     taken: usize,
-    /// Bytes of UTF-16 of which the other half has not come yet.
+    /// UTF-16 input that is not decoded yet, such as an incomplete character.
     half: Vec<u8>,
-    /// The line that is being turned, for errors.
+    /// The current line number, for errors.
     line: usize,
 }
 
 impl<R: Read> TextReader<R> {
-    /// Reads the first bytes, which tell what the others are.
+    /// Reads the first bytes of `source` to detect its encoding.
     pub fn new(mut source: R) -> io::Result<Self> {
         let mut start = Vec::with_capacity(4);
         source.by_ref().take(4).read_to_end(&mut start)?;
@@ -34,7 +34,7 @@ impl<R: Read> TextReader<R> {
         Ok(Self { source, encoding, ready, taken: 0, half, line: 1 })
     }
 
-    /// Turns more of UTF-16 into UTF-8; nothing is ready afterwards only if that was all.
+    /// Transcodes the next chunk. Leaves `ready` empty only at the end of the input.
     fn turn(&mut self) -> io::Result<()> {
         self.ready.clear();
         self.taken = 0;
@@ -55,7 +55,7 @@ impl<R: Read> TextReader<R> {
                         text.push(character);
                         rejection += 2 * character.len_utf16();
                     }
-                    // The other half of the last character may be still to come.
+                    // The rest of a surrogate pair may be in the next chunk.
                     Err(_) if !is_over && rejection + 2 >= self.half.len() - self.half.len() % 2 => break,
                     Err(_) => return Err(wrong(NotText::Damaged { line: self.line })),
                 }
@@ -102,7 +102,7 @@ mod tests {
 
     #[test]
     fn a_long_text_is_the_same_in_every_encoding() {
-        // Characters of two and of four bytes lie across every boundary between chunks.
+        // Two-byte and four-byte characters straddle the chunk boundaries.
         for text in [format!("a{}", "😀ä\r\n".repeat(20_000)), "😀".repeat(20_000), "x".into(), String::new()]
         {
             let marked = ["\u{feff}", &text].concat();

@@ -19,7 +19,7 @@ use crate::pki::identity::{Identity, NotAnIdentity, Role};
 use crate::pki::revocation::RevocationList;
 use crate::settings::Settings;
 
-/// Everything that admission needs to know about its endpoint.
+/// The endpoint state needed to admit connections.
 #[derive(Debug)]
 pub(crate) struct Admission {
     pub(crate) own: Arc<Identity>,
@@ -30,9 +30,9 @@ pub(crate) struct Admission {
     pub(crate) turned_away: mpsc::Sender<TurnedAway>,
 }
 
-/// Somebody was not admitted: the cause, the words for the other end, and as much as is known of it.
+/// A failed admission: the cause, the message for the peer, and the peer's details if known.
 struct Rejection {
-    /// `None`: nobody refused anything, the caller hung up before it was in.
+    /// `None` if the peer disconnected rather than being rejected.
     refusal: Option<Refusal>,
     words: String,
     plane: Option<Plane>,
@@ -46,7 +46,7 @@ impl Rejection {
 }
 
 impl Admission {
-    /// Takes one caller from its first packet to a running link, or turns it away.
+    /// Performs the handshake, authorisation and stream setup. Counts and reports a rejection.
     pub(crate) async fn admit(&self, incoming: quinn::Incoming) -> Option<Arc<Link>> {
         let remote_addr = plain_addr(incoming.remote_address());
         let limit = self.settings.handshake_timeout;
@@ -63,7 +63,7 @@ impl Admission {
         };
         self.tallies.refused(refusal);
         tracing::debug!(%remote_addr, reason, "connection rejected");
-        // Where nobody listens, or not fast enough, the counters remain.
+        // If the report is dropped because the channel is full or closed, the counters still record it.
         let _ = self.turned_away.try_send(TurnedAway { remote_addr, identity, plane, reason });
         None
     }
@@ -122,7 +122,7 @@ impl Admission {
     }
 }
 
-/// Whether whoever was reached is a node of the own cluster; in words if not.
+/// Checks that a dialled peer is a node of this cluster with an unrevoked certificate.
 pub(crate) fn verify_node(
     connection: &quinn::Connection,
     own: &Identity,
@@ -152,7 +152,7 @@ fn role_error(role: Role, plane: Plane) -> String {
     format!("the certificate's role is {role}: {conversation}")
 }
 
-/// Which plane was agreed on, and in which protocol.
+/// The plane and protocol version selected by ALPN.
 pub(crate) fn negotiated_protocol(connection: &quinn::Connection) -> Option<(Plane, Protocol)> {
     let data = connection.handshake_data()?.downcast::<HandshakeData>().ok()?;
     Plane::from_alpn(data.protocol.as_deref()?)
@@ -164,7 +164,7 @@ fn identity_of(connection: &quinn::Connection) -> Result<Identity, NotAnIdentity
     Identity::from_der(own.ok_or_else(|| NotAnIdentity::Unreadable("no certificate found".into()))?)
 }
 
-/// An IPv4 caller of a socket for both families, as itself.
+/// Converts an IPv4-mapped address from a dual-stack socket back to IPv4.
 fn plain_addr(addr: SocketAddr) -> SocketAddr {
     SocketAddr::new(addr.ip().to_canonical(), addr.port())
 }
@@ -186,7 +186,7 @@ fn lost(connection: &quinn::Connection, error: StreamSetupError) -> Rejection {
     }
 }
 
-/// Who sits where: accepted connections by the certificate they came with, and handshakes under way.
+/// Counts accepted connections per certificate, and handshakes in progress.
 #[derive(Debug, Default)]
 pub(crate) struct ConnectionLimiter {
     counts: Mutex<ConnectionCounts>,
@@ -199,14 +199,14 @@ struct ConnectionCounts {
     by_certificate: HashMap<String, usize>,
 }
 
-/// The place of one accepted connection; dropping it gives it back.
+/// A connection slot, released on drop.
 #[derive(Debug)]
 pub(crate) struct Permit {
     limiter: Arc<ConnectionLimiter>,
     serial: String,
 }
 
-/// The place of one handshake; dropping it gives it back.
+/// A handshake slot, released on drop.
 pub(crate) struct Handshake(Arc<ConnectionLimiter>);
 
 impl ConnectionLimiter {

@@ -6,17 +6,18 @@ use shared::wire::frame::{self, HEADER_BYTES, Kind};
 use crate::link::stream::BATCH_BYTES;
 use crate::settings::QUICK_PAYLOAD_BYTES_MAX;
 
-/// Messages for one connection: see [`Connection::try_tell_all`](crate::Connection::try_tell_all).
+/// A batch of one-way messages for [`Connection::try_tell_all`](crate::Connection::try_tell_all).
 #[derive(Debug, Default)]
 pub struct Tells {
     frames: Vec<u8>,
     count: u64,
-    /// Where the last frame begins.
+    /// The offset of the last frame.
     last: usize,
 }
 
 impl Tells {
-    /// Adds the message that `encode` appends. One that is too long for the quick stream is handed back, to be told by itself.
+    /// Adds the message that `encode` appends. A message too long for the quick stream is returned instead,
+    /// and must be sent separately.
     pub fn add<E>(&mut self, encode: impl FnOnce(&mut Vec<u8>) -> Result<(), E>) -> Result<Option<Bytes>, E> {
         let start = self.frames.len();
         self.frames.extend_from_slice(&[0; HEADER_BYTES]);
@@ -35,8 +36,8 @@ impl Tells {
         Ok(None)
     }
 
-    /// Adds a message to the payload of the last frame. `false`: there is none, it would get too long, or `encode` failed; nothing
-    /// was added.
+    /// Appends a message to the payload of the last frame. Returns false and changes nothing if the batch is
+    /// empty, the frame would be too long, or `encode` fails.
     pub fn extend_last<E>(&mut self, encode: impl FnOnce(&mut Vec<u8>) -> Result<(), E>) -> bool {
         let (end, end_max) = (self.frames.len(), self.last + HEADER_BYTES + QUICK_PAYLOAD_BYTES_MAX);
         let fits = self.count > 0 && encode(&mut self.frames).is_ok() && self.frames.len() <= end_max;
@@ -55,23 +56,23 @@ impl Tells {
         self.count += 1;
     }
 
-    /// How many messages there are.
+    /// The number of messages.
     pub fn count(&self) -> u64 {
         self.count
     }
 
-    /// Whether they are enough for one write.
+    /// Whether the batch is large enough to fill one write.
     pub fn is_full(&self) -> bool {
         self.frames.len() >= BATCH_BYTES
     }
 
-    /// Forgets them; their capacity is kept.
+    /// Removes all messages, keeping the allocation.
     pub fn clear(&mut self) {
         self.frames.clear();
         self.count = 0;
     }
 
-    /// The frames, as they go on the stream.
+    /// The encoded frames.
     pub fn frames(&self) -> &[u8] {
         &self.frames
     }

@@ -9,7 +9,7 @@ use quinn::{ConnectionError, VarInt};
 
 use crate::error::{By, Distrust, LinkError};
 
-/// Longest reason that is sent or accepted, bytes.
+/// Close reasons are truncated to this length in both directions.
 const REASON_BYTES_MAX: usize = 512;
 
 /// A QUIC error code in this range carries a TLS alert (RFC 9001, section 4.8).
@@ -21,17 +21,17 @@ const CONNECTION_REFUSED: u64 = 2;
 /// Why this side closes a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Close {
-    /// It is no longer needed.
+    /// A normal close.
     Done,
-    /// The certificate is good, but not for this.
+    /// The certificate is valid but not authorised.
     Refused,
-    /// Bytes that are no frame.
+    /// An invalid frame was received.
     Malformed,
-    /// The other end's certificate has expired meanwhile.
+    /// The peer's certificate expired while connected.
     Expired,
-    /// It has lived as long as a connection may.
+    /// The connection reached its maximum age.
     Aged,
-    /// There is no capacity for it now.
+    /// A connection limit was reached.
     Busy,
 }
 
@@ -57,7 +57,7 @@ pub(crate) fn close(connection: &quinn::Connection, close: Close, reason: &str) 
     connection.close(close.code(), clipped(reason).as_bytes());
 }
 
-/// What a failed handshake, or a connection lost before it was admitted, means to the one who dialled.
+/// Converts an error that the dialling side gets before admission.
 pub(crate) fn while_dialling(addr: SocketAddr, error: ConnectionError) -> LinkError {
     match error {
         ConnectionError::TransportError(error) => match alert(error.code.into()) {
@@ -74,7 +74,7 @@ pub(crate) fn while_dialling(addr: SocketAddr, error: ConnectionError) -> LinkEr
                     let (cause, detail) = (Distrust::from_alert(alert), plain(&close.reason));
                     LinkError::NotAuthorised { addr, by: By::Them, cause, detail }
                 }
-                // Says nothing of who is calling: it is stopping, or has too many callers.
+                // Not an authorisation failure: the peer is shutting down or overloaded.
                 None if code == CONNECTION_REFUSED => {
                     LinkError::Unreachable { addr, reason: "it is not accepting connections".into() }
                 }
@@ -92,7 +92,7 @@ pub(crate) fn while_dialling(addr: SocketAddr, error: ConnectionError) -> LinkEr
     }
 }
 
-/// What the end of an admitted connection means.
+/// Converts the error that ended an admitted connection.
 pub(crate) fn while_open(addr: SocketAddr, error: ConnectionError) -> LinkError {
     match error {
         ConnectionError::ApplicationClosed(close) if Close::Malformed.is(close.error_code) => {
@@ -105,7 +105,7 @@ pub(crate) fn while_open(addr: SocketAddr, error: ConnectionError) -> LinkError 
     }
 }
 
-/// Why this side refused the other's certificate, if that is how a handshake failed.
+/// The cause, if the handshake failed because this side rejected the peer's certificate.
 pub(crate) fn distrust(error: &ConnectionError) -> Option<Distrust> {
     match error {
         ConnectionError::TransportError(error) => alert(error.code.into()).map(Distrust::from_alert),
@@ -113,7 +113,7 @@ pub(crate) fn distrust(error: &ConnectionError) -> Option<Distrust> {
     }
 }
 
-/// Whether the other end ended it of its own accord, as a node does that stops while it dials; not because it distrusts this side.
+/// Whether the peer disconnected without a TLS alert, as a node does that shuts down while dialling.
 pub(crate) fn is_hang_up(error: &ConnectionError) -> bool {
     match error {
         ConnectionError::ApplicationClosed(_) | ConnectionError::Reset => true,
@@ -138,7 +138,7 @@ fn alert(code: u64) -> Option<u8> {
     ALERTS.contains(&code).then(|| u8::try_from(code & 0xff).ok()).flatten()
 }
 
-/// Words from outside, fit for a terminal and a log: bounded, without control characters.
+/// Makes untrusted text safe for terminals and logs by truncating it and replacing control characters.
 pub(crate) fn plain(bytes: &[u8]) -> String {
     let text = String::from_utf8_lossy(bytes);
     let text: String = text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();

@@ -21,16 +21,16 @@ use crate::link::state::{Link, Outgoing};
 use crate::link::stream::BATCH_BYTES;
 use crate::pki::identity::Identity;
 
-/// In the last so-many-th part of its life a connection should no longer be given out.
+/// A connection is retired from the pool for the last 1/N of its maximum age.
 const LAST_PART_OF_LIFE: u32 = 100;
 
-/// One live link. Cheap to clone; when the last clone is dropped, the connection is closed.
+/// A connection to a peer. Cheap to clone. Dropping the last clone closes it.
 #[derive(Clone)]
 pub struct Connection {
     handle: Arc<Handle>,
 }
 
-/// What a connection has measured of its network path. MTU discovery is not counted.
+/// Statistics of a connection's network path. Packet counts exclude MTU discovery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct PathStats {
@@ -50,7 +50,7 @@ pub struct PathStats {
     pub rtt: Duration,
 }
 
-/// What closes the connection when nobody holds it any more. The tasks hold the link, not this.
+/// Closes the connection on drop. Background tasks hold the `Link` instead, so they do not keep it open.
 struct Handle {
     link: Arc<Link>,
 }
@@ -58,7 +58,7 @@ struct Handle {
 impl Drop for Handle {
     fn drop(&mut self) {
         self.link.close(Close::Done, "no longer needed");
-        // What nobody will take any more holds the link that holds it.
+        // Break the reference cycle: each queued request's responder holds the link.
         self.link.inbox.clear();
     }
 }
@@ -79,10 +79,10 @@ impl Connection {
         Self { handle: Arc::new(Handle { link }) }
     }
 
-    /// Asks and waits for the answer, until the deadline.
+    /// Sends a request and waits for the response until the deadline.
     ///
-    /// Asks are answered in any order. Dropping the future, or the passing of the deadline, frees its slot; whether
-    /// the other end carries it out is then unknown. A payload over 64 KiB goes by the bulk stream.
+    /// Responses may arrive in any order. Cancellation or a timeout frees the request's slot, but the peer
+    /// may still execute it. Payloads over 64 KiB use the bulk stream.
     pub async fn ask(&self, payload: Bytes, deadline: Instant) -> Result<Bytes, LinkError> {
         let addr = self.link().peer.addr;
         timeout_at(deadline, self.ask_without_deadline(payload))
@@ -90,7 +90,7 @@ impl Connection {
             .unwrap_or(Err(LinkError::Deadline { addr }))
     }
 
-    /// The same, for a caller that has a timer of its own.
+    /// Like [`Self::ask`], for callers that apply their own timeout.
     pub async fn ask_without_deadline(&self, payload: Bytes) -> Result<Bytes, LinkError> {
         let link = self.link();
         let mut request = link.pending.register().ok_or_else(|| link.end())?;
@@ -99,20 +99,20 @@ impl Connection {
         outcome.map_err(|reason| LinkError::Declined { addr: link.peer.addr, reason })
     }
 
-    /// Queues a message that wants no answer; never waits. [`LinkError::Full`] leaves nothing queued.
+    /// Queues a one-way message without blocking. On [`LinkError::Full`], nothing is queued.
     ///
-    /// Messages up to 64 KiB arrive in the order they were told, longer ones among themselves; a long one may be
-    /// overtaken. Whatever is not written when the connection ends is lost.
+    /// Messages up to 64 KiB arrive in order. So do longer ones, but short messages may overtake them.
+    /// Messages still queued when the connection closes are lost.
     pub fn try_tell(&self, payload: Bytes) -> Result<(), LinkError> {
         self.link().try_send(Kind::Tell, 0, payload)
     }
 
-    /// The same for several, all or none of them.
+    /// Like [`Self::try_tell`], but queues a whole batch or nothing.
     pub fn try_tell_all(&self, tells: &Tells) -> Result<(), LinkError> {
         self.link().try_queue(Outgoing::Frames(Bytes::copy_from_slice(tells.frames())))
     }
 
-    /// As [`Self::try_tell`], waiting for capacity in the queue until the deadline.
+    /// Like [`Self::try_tell`], but waits for queue capacity until the deadline.
     pub async fn tell(&self, payload: Bytes, deadline: Instant) -> Result<(), LinkError> {
         let link = self.link();
         match timeout_at(deadline, link.send(Kind::Tell, 0, payload)).await {
@@ -121,39 +121,40 @@ impl Connection {
         }
     }
 
-    /// The next message of the other end; `None` once the connection is over and everything was taken.
+    /// Receives the next message. Returns `None` once the connection is closed and drained.
     ///
-    /// What is not taken is not lost: the other end waits.
+    /// Unread messages are not dropped. They apply backpressure to the peer.
     pub async fn next_incoming(&self) -> Option<Incoming> {
         self.link().inbox.pop().await
     }
 
-    /// The same for all that wait, up to some tens of KiB, which are appended. `false` once the connection is over.
+    /// Waits for messages and appends up to about 64 KiB of them to `batch`. Returns false once the
+    /// connection is closed and drained.
     pub async fn take_incoming(&self, batch: &mut Vec<Incoming>) -> bool {
         self.link().inbox.take(batch, BATCH_BYTES).await
     }
 
-    /// Who is at the other end.
+    /// The peer's identity.
     pub fn identity(&self) -> &Identity {
         &self.link().peer.identity
     }
 
-    /// Which conversation this is.
+    /// The negotiated plane.
     pub fn plane(&self) -> Plane {
         self.link().peer.plane
     }
 
-    /// The newest protocol that both ends speak: messages are encoded and decoded in this one.
+    /// The newest protocol version that both sides support. Use it to encode and decode messages.
     pub fn protocol(&self) -> Protocol {
         self.link().peer.protocol
     }
 
-    /// Where the other end is.
+    /// The peer's address.
     pub fn remote_addr(&self) -> SocketAddr {
         self.link().peer.addr
     }
 
-    /// The present estimate of the time there and back.
+    /// The current round-trip time estimate.
     pub fn rtt(&self) -> Duration {
         self.link().quinn.rtt()
     }
@@ -172,34 +173,35 @@ impl Connection {
         }
     }
 
-    /// How many packets have come from the other end so far. It confirms what it receives within milliseconds: while
-    /// something is sent, a count that stands still means that nobody is there, or that the way is cut.
+    /// The number of datagrams received. Peers acknowledge within milliseconds, so if this stops growing
+    /// while sending, the peer is down or unreachable.
     pub fn packets_heard(&self) -> u64 {
         self.link().quinn.stats().udp_rx.datagrams
     }
 
-    /// How many asks of this end wait for their answer.
+    /// The number of outgoing requests that await a response.
     pub fn asks_under_way(&self) -> usize {
         self.link().pending.len()
     }
 
-    /// Whether it can still be used.
+    /// Whether the connection is still usable.
     pub fn is_open(&self) -> bool {
         self.link().is_open()
     }
 
-    /// Whether it is so near its greatest age that a new one should take its place.
+    /// Whether the connection is close to its maximum age and should be replaced.
     pub fn is_ageing(&self) -> bool {
         let (link, age_max) = (self.link(), self.link().settings.age_max);
         link.opened.elapsed() >= age_max.saturating_sub(age_max / LAST_PART_OF_LIFE)
     }
 
-    /// Waits for its end and says why.
+    /// Waits until the connection closes, and returns the reason.
     pub async fn closed(&self) -> LinkError {
         self.link().ended().await
     }
 
-    /// Ends it at once. What is queued or under way is lost; the other end is told the reason.
+    /// Closes the connection immediately and sends `reason` to the peer. Queued and in-flight messages are
+    /// lost.
     pub fn close(&self, reason: &str) {
         self.link().close(Close::Done, reason);
     }

@@ -11,33 +11,33 @@ pub struct Counters {
     pub connections_open: u64,
     /// Connections accepted.
     pub accepted: u64,
-    /// Connections dialled with success.
+    /// Connections dialled successfully.
     pub dialled: u64,
-    /// Callers without a certificate.
+    /// Connections rejected for presenting no certificate.
     pub refused_no_certificate: u64,
-    /// Callers with another authority's certificate.
+    /// Connections rejected for a certificate from an untrusted CA.
     pub refused_other_authority: u64,
-    /// Callers with a certificate that has expired or is not valid yet.
+    /// Connections rejected for a certificate that has expired or is not valid yet.
     pub refused_out_of_date: u64,
-    /// Callers with a good certificate that carries no role.
+    /// Connections rejected for a trusted certificate without a valid identity.
     pub refused_nobody: u64,
-    /// Callers of another cluster under the same authority.
+    /// Connections rejected for a certificate of another cluster under the same CA.
     pub refused_other_cluster: u64,
-    /// Callers whose role may not use the plane.
+    /// Connections rejected because the role may not use the plane.
     pub refused_role: u64,
-    /// Callers, and connections that were open, whose certificate was revoked.
+    /// Connections rejected or closed because the certificate was revoked.
     pub refused_revoked: u64,
-    /// Callers turned away because there are too many.
+    /// Connections rejected by a connection or handshake limit.
     pub refused_too_many: u64,
-    /// Callers that gave up, or did not finish the handshake in time, or failed it in another way.
+    /// Handshakes that the peer aborted, that timed out, or that failed for another reason.
     pub refused_other: u64,
-    /// Frames that were none; each cost its connection.
+    /// Invalid frames received. Each one closes its connection.
     pub malformed_frames: u64,
-    /// Connections closed because the other end's certificate expired meanwhile.
+    /// Connections closed because the peer's certificate expired.
     pub expired: u64,
 }
 
-/// Why a caller was not admitted.
+/// The cause of a rejected connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Refusal {
     Distrust(Distrust),
@@ -49,7 +49,7 @@ pub(crate) enum Refusal {
     Other,
 }
 
-/// The counters themselves.
+/// The live values behind [`Counters`].
 #[derive(Debug, Default)]
 pub(crate) struct AtomicCounters {
     connections_open: AtomicU64,

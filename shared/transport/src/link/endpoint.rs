@@ -28,28 +28,28 @@ use crate::pki::revocation::RevocationList;
 use crate::pki::tls;
 use crate::settings::{self, Settings};
 
-/// Admitted connections that wait to be taken by [`Endpoint::accept`].
+/// The backlog of [`Endpoint::accept`].
 const ADMITTED_MAX: usize = 256;
 
-/// Reports that wait to be taken by [`Endpoint::next_turned_away`].
+/// The backlog of [`Endpoint::next_turned_away`].
 const TURNED_AWAY_MAX: usize = 256;
 
-/// One UDP port. Cheap to clone; when the last clone is dropped, all of its connections are closed.
+/// A QUIC endpoint on one UDP port. Cheap to clone. Dropping the last clone closes all its connections.
 #[derive(Debug, Clone)]
 pub struct Endpoint {
     inner: Arc<Inner>,
 }
 
-/// A caller that was admitted.
+/// An authenticated and authorised incoming connection.
 #[derive(Debug)]
 pub struct Accepted {
-    /// Who it is.
+    /// The peer's identity.
     pub identity: Identity,
-    /// Which conversation it wants; its role allows it.
+    /// The negotiated plane, which the peer's role is allowed to use.
     pub plane: Plane,
-    /// Where it is.
+    /// The peer's address.
     pub remote_addr: SocketAddr,
-    /// The link to it.
+    /// The open connection.
     pub connection: Connection,
 }
 
@@ -67,16 +67,16 @@ struct Inner {
     revoked: RevocationList,
 }
 
-/// What one dials with: a configuration for each plane. Replaced as a whole.
+/// The client configuration for each plane, replaced atomically on reload.
 #[derive(Debug)]
 struct Dialling {
     configs: [(Plane, quinn::ClientConfig); 4],
-    /// The serial number of the certificate that is shown.
+    /// The serial number of the certificate that they present.
     serial: String,
 }
 
 impl Endpoint {
-    /// Binds an address. With a node's certificate it accepts callers there.
+    /// Binds an address. The endpoint accepts connections only if `credentials` are a node's.
     ///
     /// Must be called within a tokio runtime.
     pub fn bind(addr: SocketAddr, credentials: &Credentials, settings: Settings) -> Result<Self, LinkError> {
@@ -95,7 +95,7 @@ impl Endpoint {
         if accepts {
             socket::warn_small_buffers(&socket);
         }
-        // Whoever only dials comes back at another port, and may run many times at once with one key.
+        // Clients need no stable reset key: they restart on a new port, and many may share one private key.
         let config = if accepts { credentials.reset.endpoint_config() } else { EndpointConfig::default() };
         let config = settings::taking_long_datagrams(config);
         let socket =
@@ -138,14 +138,14 @@ impl Endpoint {
         Ok(Self { inner: Arc::new(inner) })
     }
 
-    /// Binds any free port, for whoever only dials: both address families if the machine has them.
+    /// Creates a client endpoint on an ephemeral port, dual-stack if the host supports it.
     pub fn dialer(credentials: &Credentials, settings: Settings) -> Result<Self, LinkError> {
         let (six, four) =
             (SocketAddr::from((Ipv6Addr::UNSPECIFIED, 0)), SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0)));
         Self::bind(six, credentials, settings.clone()).or_else(|_| Self::bind(four, credentials, settings))
     }
 
-    /// The next caller that was admitted; `None` once the endpoint is closed, or if it only dials.
+    /// Waits for the next admitted connection. Returns `None` if the endpoint is closed or is not a node's.
     pub async fn accept(&self) -> Option<Accepted> {
         let connection = self.inner.admitted.lock().await.recv().await?;
         Some(Accepted {
@@ -156,15 +156,15 @@ impl Endpoint {
         })
     }
 
-    /// The next caller that was not admitted; `None` once the endpoint is closed, or if it only dials.
+    /// Waits for the next rejected connection. Returns `None` if the endpoint is closed or is not a node's.
     ///
-    /// Taking them is optional: what nobody takes is forgotten beyond the first few hundred, and counted all the same.
-    /// Callers refused before their handshake because there are too many of them are only counted.
+    /// Calling this is optional: beyond a backlog of a few hundred, reports are dropped but still counted.
+    /// Connections rejected by the handshake limit are only counted.
     pub async fn next_turned_away(&self) -> Option<TurnedAway> {
         self.inner.turned_away.lock().await.recv().await
     }
 
-    /// A connection to a node of the own cluster, admitted by it; within the handshake timeout.
+    /// Connects to a node of this cluster and waits to be admitted, up to the handshake timeout.
     pub async fn dial(&self, addr: SocketAddr, plane: Plane) -> Result<Connection, LinkError> {
         let limit = self.inner.settings.handshake_timeout;
         match tokio::time::timeout(limit, self.dial_unbounded(addr, plane)).await {
@@ -208,9 +208,9 @@ impl Endpoint {
         matches!(tokio::time::timeout(timeout, self.inner.socket.probe(addr, bytes)).await, Ok(Ok(())))
     }
 
-    /// Takes over new credentials: connections made from now on use them, those that are open stay.
+    /// Uses new credentials for future connections. Open connections are unaffected.
     ///
-    /// They must be for the same cluster, role, name and node; an error changes nothing.
+    /// The cluster, role, name and node id must be the same. On error, nothing changes.
     pub fn reload(&self, credentials: &Credentials) -> Result<(), LinkError> {
         let inner = &self.inner;
         let wrong = |reason: String| LinkError::NotForThisEndpoint { reason };
@@ -232,41 +232,41 @@ impl Endpoint {
         Ok(())
     }
 
-    /// Whom this endpoint speaks for, as its first certificate said.
+    /// The identity from the certificate that the endpoint was created with.
     pub fn identity(&self) -> &Identity {
         &self.inner.own
     }
 
-    /// The serial number of the certificate that it shows now, lower-case hexadecimal digits.
+    /// The serial number of the current certificate, in lower-case hexadecimal.
     pub fn serial(&self) -> String {
         self.inner.dialling().serial.clone()
     }
 
-    /// Revokes exactly these certificates, by their serial numbers: whoever shows one is rejected, and its
-    /// open connections are closed at once.
+    /// Replaces the set of revoked serial numbers. Peers with a revoked certificate are rejected, and their
+    /// open connections close immediately.
     pub fn revoke(&self, serials: BTreeSet<String>) {
         self.inner.revoked.set(serials);
     }
 
-    /// The address it is bound to.
+    /// The bound address.
     pub fn local_addr(&self) -> SocketAddr {
         self.inner.local_addr
     }
 
-    /// Its limits and intervals.
+    /// The endpoint's limits and timeouts.
     pub fn settings(&self) -> &Settings {
         &self.inner.settings
     }
 
-    /// What it has counted since it was bound.
+    /// A snapshot of the counters since the endpoint was bound.
     pub fn counters(&self) -> Counters {
         self.inner.tallies.snapshot()
     }
 
-    /// Closes every connection, tells the other ends why, and waits for that to be sent, but not longer than `limit`.
+    /// Closes all connections with `reason`, and waits up to `limit` for the peers to be notified.
     pub async fn shutdown(&self, reason: &str, limit: Duration) {
         self.inner.quinn.close(Close::Done.code(), reason.as_bytes());
-        // An end that cannot be told notices by itself after its idle timeout.
+        // A peer that misses the notification detects the close through its idle timeout.
         let _ = tokio::time::timeout(limit, self.inner.quinn.wait_idle()).await;
     }
 }
@@ -298,7 +298,7 @@ impl Dialling {
     }
 }
 
-/// Takes callers as they come, until the endpoint is closed. Each is admitted in a task of its own.
+/// Spawns an admission task for each incoming connection until the endpoint closes.
 async fn accept_loop(quinn: quinn::Endpoint, admission: Arc<Admission>, admitted: mpsc::Sender<Connection>) {
     while let Some(incoming) = quinn.accept().await {
         let under_way = admission.limiter.handshakes();
@@ -306,7 +306,7 @@ async fn accept_loop(quinn: quinn::Endpoint, admission: Arc<Admission>, admitted
             admission.tallies.refused(Refusal::TooMany);
             incoming.refuse();
         } else if under_way >= admission.settings.handshakes_unproven_max && incoming.may_retry() {
-            // Fails only where `may_retry` says so.
+            // Cannot fail, because `may_retry` is true.
             let _ = incoming.retry();
         } else {
             tokio::spawn(accept_connection(
@@ -326,7 +326,7 @@ async fn accept_connection(
     admitted: mpsc::Sender<Connection>,
 ) {
     if let Some(link) = admission.admit(incoming).await {
-        // Nobody takes callers any more: the connection is dropped, which closes it.
+        // If the receiver is gone, dropping the connection closes it.
         let _ = admitted.send(Connection::new(link)).await;
     }
     drop(handshake);

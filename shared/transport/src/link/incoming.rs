@@ -11,17 +11,17 @@ use tokio::sync::OwnedSemaphorePermit;
 use crate::link::queue::ByteSize;
 use crate::link::state::Link;
 
-/// One message of the other end.
+/// A message received from the peer.
 #[derive(Debug)]
 pub enum Incoming {
-    /// It waits for an answer.
+    /// A request that expects a response.
     Ask {
-        /// What it asks.
+        /// The request body.
         payload: Bytes,
-        /// Where the answer goes.
+        /// Sends the response.
         responder: Responder,
     },
-    /// It waits for nothing.
+    /// A one-way message.
     Tell(Bytes),
 }
 
@@ -33,11 +33,11 @@ impl ByteSize for Incoming {
     }
 }
 
-/// The way back for one answer. Dropping it unused tells the other end so.
+/// Sends the response to one request. Dropping it unused sends a rejection.
 pub struct Responder {
     link: Arc<Link>,
     correlation: u64,
-    // Held until the answer is written; `None` once it is on its way.
+    // Moves into the queued response, which holds it until written. `None` after responding.
     permit: Option<OwnedSemaphorePermit>,
 }
 
@@ -52,17 +52,17 @@ impl Responder {
         Self { link, correlation, permit: Some(permit) }
     }
 
-    /// In which protocol the answer is to be encoded.
+    /// The protocol version in which to encode the response.
     pub fn protocol(&self) -> Protocol {
         self.link.peer.protocol
     }
 
-    /// Answers. Never waits; on a connection that is gone it does nothing.
+    /// Sends the response without blocking. Does nothing if the connection is closed.
     pub fn answer(mut self, payload: Bytes) {
         self.respond(Kind::Answer, payload);
     }
 
-    /// Says in words why there will be no answer; the asker sees [`crate::LinkError::Declined`].
+    /// Rejects the request with a reason. The peer gets [`crate::LinkError::Declined`].
     pub fn refuse(mut self, why: &str) {
         self.respond(Kind::Refusal, Bytes::copy_from_slice(why.as_bytes()));
     }

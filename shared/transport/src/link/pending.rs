@@ -6,7 +6,7 @@ use bytes::Bytes;
 use foldhash::HashMap;
 use tokio::sync::oneshot;
 
-/// What the other end made of an ask: its answer, or in words why it was not taken.
+/// The response payload, or the peer's reason for rejecting the request.
 pub(crate) type Outcome = Result<Bytes, String>;
 
 #[derive(Debug, Default)]
@@ -21,7 +21,7 @@ struct State {
     closed: bool,
 }
 
-/// One ask that waits.
+/// A registered request. Dropping it frees its slot.
 pub(crate) struct PendingRequest<'a> {
     pending: &'a Pending,
     pub(crate) correlation: u64,
@@ -29,7 +29,7 @@ pub(crate) struct PendingRequest<'a> {
 }
 
 impl Pending {
-    /// A slot for one ask; `None` after [`Self::close`].
+    /// Allocates a correlation id. Returns `None` after [`Self::close`].
     pub(crate) fn register(&self) -> Option<PendingRequest<'_>> {
         let (sender, outcome) = oneshot::channel();
         let mut state = self.lock();
@@ -42,16 +42,16 @@ impl Pending {
         Some(PendingRequest { pending: self, correlation, outcome })
     }
 
-    /// Hands an outcome to whoever waits for it; one that nobody waits for any more is dropped.
+    /// Completes a request. Ignores the outcome if the request was cancelled.
     pub(crate) fn resolve(&self, correlation: u64, outcome: Outcome) {
         let waiting = self.lock().waiting.remove(&correlation);
         if let Some(waiting) = waiting {
-            // A receiver that has gone meanwhile no longer wants it.
+            // The request may have been cancelled since the lookup.
             let _ = waiting.send(outcome);
         }
     }
 
-    /// Nothing will be answered any more: everybody who waits is told.
+    /// Fails all pending requests and rejects new ones.
     pub(crate) fn close(&self) {
         let waiting = {
             let mut state = self.lock();
@@ -61,13 +61,12 @@ impl Pending {
         drop(waiting);
     }
 
-    /// How many wait.
     pub(crate) fn len(&self) -> usize {
         self.lock().waiting.len()
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        // Nothing in here panics halfway through a change.
+        // Poisoning is harmless, because no update can panic partway.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -26,12 +26,12 @@ pub struct Pool {
     places: Arc<Mutex<HashMap<(SocketAddr, Plane), Entry>>>,
 }
 
-/// What is known of one address and plane.
+/// The connection state for one address and plane.
 #[derive(Debug)]
 enum Entry {
-    /// Usable, unless it was lost meanwhile.
+    /// Connected, though the connection may have closed since.
     Live(Connection),
-    /// Somebody is dialling; the channel closes when it is decided.
+    /// A dial is in progress. The channel closes when it completes.
     Dialling { decided: watch::Receiver<()>, failures: u32 },
     /// The last dial failed.
     Failed { error: LinkError, failures: u32, retry_at: Instant },
@@ -56,20 +56,21 @@ enum Step {
 }
 
 impl Pool {
-    /// An empty pool that dials from this endpoint.
+    /// Creates an empty pool that dials from `endpoint`.
     pub fn new(endpoint: Endpoint) -> Self {
         Self { endpoint, places: Arc::default() }
     }
 
-    /// The endpoint it dials from.
+    /// The underlying endpoint.
     pub fn endpoint(&self) -> &Endpoint {
         &self.endpoint
     }
 
-    /// The connection to an address, dialled if there is none; callers at the same time share one dial.
+    /// Returns the pooled connection, dialling if necessary. Concurrent callers share one attempt and its
+    /// error.
     ///
-    /// Fails with what the dial failed with. Within the pause after a failure it waits for the next dial if that is
-    /// before the deadline, and otherwise fails at once with the last failure.
+    /// During back-off, waits for the next attempt if it starts before the deadline. Otherwise fails
+    /// immediately with the last error.
     pub async fn connection(
         &self,
         addr: SocketAddr,
@@ -82,7 +83,7 @@ impl Pool {
                 Step::Pause { until, error } if until >= deadline => return Err(error),
                 Step::Pause { until, .. } => sleep_until(until).await,
                 Step::Await(mut decided) => {
-                    // It changes by closing; there is nothing to read from it.
+                    // The channel carries no value. Closing it is the signal.
                     if timeout_at(deadline, decided.changed()).await.is_err() {
                         return Err(LinkError::Deadline { addr });
                     }
@@ -94,12 +95,12 @@ impl Pool {
         }
     }
 
-    /// The connection to an address, if one stands.
+    /// Returns a usable pooled connection, without dialling.
     pub fn standing(&self, addr: SocketAddr, plane: Plane) -> Option<Connection> {
         self.lock().get(&(addr, plane)).and_then(Entry::usable)
     }
 
-    /// Asks over the pooled connection.
+    /// Sends a request over the pooled connection.
     pub async fn ask(
         &self,
         addr: SocketAddr,
@@ -110,13 +111,13 @@ impl Pool {
         self.connection(addr, plane, deadline).await?.ask(payload, deadline).await
     }
 
-    /// Forgets an address: its connections are closed once nobody uses them.
+    /// Removes an address from the pool. Its connections close when their last clone is dropped.
     pub fn forget(&self, addr: SocketAddr) {
         let forgotten: Vec<Entry> = {
             let mut places = self.lock();
             Plane::ALL.into_iter().filter_map(|plane| places.remove(&(addr, plane))).collect()
         };
-        // Outside of the lock: a connection closes when it is dropped.
+        // Dropping a connection closes it, so do that outside the lock.
         drop(forgotten);
     }
 
@@ -135,7 +136,7 @@ impl Pool {
         };
         let (deciding, decided) = watch::channel(());
         places.insert(key, Entry::Dialling { decided: decided.clone(), failures });
-        // A task of its own: a caller that gives up must not stop the dial for the others.
+        // Use a separate task, so that cancelling one caller does not abort the dial for the others.
         tokio::spawn(self.clone().dial(key, deciding));
         Step::Await(decided)
     }
@@ -143,7 +144,7 @@ impl Pool {
     async fn dial(self, key: (SocketAddr, Plane), deciding: watch::Sender<()>) {
         let dialled = self.endpoint.dial(key.0, key.1).await;
         let mut places = self.lock();
-        // Forgotten meanwhile: whoever waits will dial for itself.
+        // If the address was removed in the meantime, discard the result. Waiters will dial again.
         if let Some(Entry::Dialling { failures, .. }) = places.get(&key) {
             let failures = *failures;
             let place = match dialled {
@@ -173,14 +174,14 @@ impl Pool {
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<(SocketAddr, Plane), Entry>> {
-        // Nothing in here panics halfway through a change.
+        // Poisoning is harmless, because no update can panic partway.
         self.places.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// Between half of it and all of it.
+/// A random duration between 50% and 100% of the input.
 fn jittered(pause: Duration) -> Duration {
-    // A new random state hashes differently each time: randomness enough for spreading callers.
+    // Each `RandomState` has different keys, which is random enough for jitter.
     let random = RandomState::new().build_hasher().finish();
     let part = u32::try_from(random % 1024).unwrap_or(0);
     pause / 2 + pause / 2048 * part

@@ -8,13 +8,13 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::Notify;
 
-/// What a queue needs to know about what it holds.
+/// An item whose size counts towards a queue's byte limit.
 pub(crate) trait ByteSize {
-    /// How many bytes it keeps alive.
+    /// The memory that the item retains.
     fn bytes(&self) -> usize;
 }
 
-/// Something was not taken; it is handed back.
+/// A failed push, with the rejected message.
 #[derive(Debug)]
 pub(crate) enum PushError<T> {
     Full(T),
@@ -36,7 +36,7 @@ struct State<T> {
     // Invariant: the sum of the bytes of `messages`.
     bytes: usize,
     closed: bool,
-    // Somebody waits on `emptied`.
+    // Whether a task is waiting on `emptied`.
     awaited: bool,
 }
 
@@ -52,17 +52,17 @@ impl<T: ByteSize> Queue<T> {
         }
     }
 
-    /// Puts in if there is capacity.
+    /// Enqueues a message if there is capacity.
     pub(crate) fn try_push(&self, message: T) -> Result<(), PushError<T>> {
         self.put(message, false)
     }
 
-    /// Puts in, capacity or not: for what is bounded elsewhere.
+    /// Enqueues a message regardless of capacity, for callers that have their own bound.
     pub(crate) fn push_anyway(&self, message: T) -> Result<(), PushError<T>> {
         self.put(message, true)
     }
 
-    /// Puts in, waiting for capacity; hands the message back if the queue is or gets closed.
+    /// Enqueues a message, waiting for capacity. Returns it if the queue closes first.
     pub(crate) async fn push(&self, message: T) -> Result<(), T> {
         let mut message = match self.try_push(message) {
             Ok(()) => return Ok(()),
@@ -70,7 +70,7 @@ impl<T: ByteSize> Queue<T> {
             Err(PushError::Full(message)) => message,
         };
         loop {
-            // Armed before looking again, so that capacity made in between is not missed.
+            // Register before retrying, to avoid a lost wakeup.
             let mut emptied = std::pin::pin!(self.emptied.notified());
             emptied.as_mut().enable();
             self.lock().awaited = true;
@@ -83,7 +83,7 @@ impl<T: ByteSize> Queue<T> {
         }
     }
 
-    /// Waits until one more message would be taken, or the queue is closed.
+    /// Waits until the queue has capacity or is closed.
     pub(crate) async fn room(&self) {
         if !self.is_full(&self.lock(), 0) {
             return;
@@ -102,8 +102,8 @@ impl<T: ByteSize> Queue<T> {
         }
     }
 
-    /// Moves messages into `out`, until it took this many bytes or all there were; waits for the first one.
-    /// `false` once the queue is closed and empty.
+    /// Waits for a message, then drains into `out` until `bytes_max` is reached or the queue is empty.
+    /// Returns false once the queue is closed and empty.
     pub(crate) async fn take(&self, out: &mut Vec<T>, bytes_max: usize) -> bool {
         loop {
             {
@@ -121,7 +121,7 @@ impl<T: ByteSize> Queue<T> {
         }
     }
 
-    /// Adds what has come since, until `out` holds this many bytes.
+    /// Tops up `out` to `bytes_max` without waiting.
     pub(crate) fn take_more(&self, out: &mut Vec<T>, bytes_max: usize) {
         let room = bytes_max.saturating_sub(out.iter().map(ByteSize::bytes).sum());
         let mut state = self.lock();
@@ -137,7 +137,7 @@ impl<T: ByteSize> Queue<T> {
                 if let Some(message) = state.messages.pop_front() {
                     state.bytes -= message.bytes();
                     if !state.messages.is_empty() {
-                        // The next of several readers, should there be several.
+                        // Wake the next reader, if there is one.
                         self.filled.notify_one();
                     }
                     self.made_room(&mut state);
@@ -152,14 +152,14 @@ impl<T: ByteSize> Queue<T> {
         }
     }
 
-    /// Nothing is taken any more; what is in it can still be read.
+    /// Rejects further pushes. Queued messages remain readable.
     pub(crate) fn close(&self) {
         self.lock().closed = true;
         self.filled.notify_one();
         self.emptied.notify_waiters();
     }
 
-    /// Closes, and forgets what is in it.
+    /// Closes the queue and discards its messages.
     pub(crate) fn clear(&self) {
         let messages = {
             let mut state = self.lock();
@@ -169,7 +169,7 @@ impl<T: ByteSize> Queue<T> {
         };
         self.filled.notify_one();
         self.emptied.notify_waiters();
-        // Outside of the lock: a message may speak up when it is dropped.
+        // Drop outside the lock, because dropping a request sends a rejection.
         drop(messages);
     }
 
@@ -205,7 +205,7 @@ impl<T: ByteSize> Queue<T> {
     }
 
     fn lock(&self) -> MutexGuard<'_, State<T>> {
-        // Nothing in here panics halfway through a change.
+        // Poisoning is harmless, because no update can panic partway.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -7,10 +7,10 @@ use socket2::{Domain, Protocol, Socket, Type};
 
 use crate::settings::STREAM_WINDOW_BYTES;
 
-/// What one stream may have under way arrives at once while its reader is busy; what does not fit is lost and sent again.
+/// A whole stream window can arrive while the reader is busy. Overflow is lost and retransmitted.
 const BUFFER_BYTES: usize = STREAM_WINDOW_BYTES as usize;
 
-/// Binds an address; `[::]` means every address of the machine, those of IPv4 too.
+/// Binds an address. `[::]` includes all IPv4 addresses.
 pub(crate) fn bind(addr: SocketAddr) -> io::Result<Socket> {
     let socket = Socket::new(Domain::for_address(addr), Type::DGRAM, Some(Protocol::UDP))?;
     bind_with(socket, addr)
@@ -18,23 +18,23 @@ pub(crate) fn bind(addr: SocketAddr) -> io::Result<Socket> {
 
 fn bind_with(socket: Socket, addr: SocketAddr) -> io::Result<Socket> {
     if addr.is_ipv6() {
-        // A system that cannot has one family only, and serves that.
+        // Without dual-stack support, serve the one available family.
         let _ = socket.set_only_v6(false);
     }
-    // The system gives less where it wants to: see `clipped`.
+    // The kernel may grant less. See `clipped`.
     let _ = socket.set_recv_buffer_size(BUFFER_BYTES);
     let _ = socket.set_send_buffer_size(BUFFER_BYTES);
     socket.bind(&addr.into())?;
     Ok(socket)
 }
 
-/// How much the smaller buffer has, in bytes, if the system gave less than was asked for.
+/// The size of the smaller buffer, if the kernel granted less than requested.
 fn clipped(socket: &Socket) -> Option<usize> {
     let sizes = [socket.recv_buffer_size(), socket.send_buffer_size()];
     sizes.into_iter().flatten().min().filter(|bytes| *bytes < BUFFER_BYTES)
 }
 
-/// Says what a node loses by buffers that the system has clipped, and which setting gives it more.
+/// Warns if the kernel capped the buffers, and names the sysctls to raise.
 pub(crate) fn warn_small_buffers(socket: &Socket) {
     if let Some(bytes) = clipped(socket) {
         tracing::warn!(
@@ -54,7 +54,7 @@ mod tests {
     #[test]
     fn every_address_is_reached_by_both_families_where_new_sockets_have_one() {
         let socket = Socket::new(Domain::IPV6, Type::DGRAM, Some(Protocol::UDP)).unwrap();
-        // As a system with `net.ipv6.bindv6only=1` makes them.
+        // The default with `net.ipv6.bindv6only=1`.
         socket.set_only_v6(true).unwrap();
         let bound: UdpSocket = bind_with(socket, (Ipv6Addr::UNSPECIFIED, 0).into()).unwrap().into();
         let port = bound.local_addr().unwrap().port();

@@ -23,18 +23,19 @@ use crate::pki::identity::Identity;
 use crate::pki::revocation::{RevocationList, Watch};
 use crate::settings::{QUICK_PAYLOAD_BYTES_MAX, Settings};
 
-/// What one of the asks in flight may keep alive before it counts as two, bytes.
+/// An in-flight request takes one permit, plus one for each multiple of this size.
 const ASK_BYTES_PER_PERMIT: usize = 16 * 1024;
 
-/// What waits to be written.
+/// An entry in a send queue.
 #[derive(Debug)]
 pub(crate) enum Outgoing {
     Frame {
         frame: Frame,
-        // An answer holds its ask's place until it is written: who does not read answers is not read from either.
+        // A response holds its request's permit until written, so a peer that stops reading responses gets
+        // backpressure.
         _permit: Option<OwnedSemaphorePermit>,
     },
-    /// Short frames, encoded already.
+    /// Short, pre-encoded frames.
     Frames(Bytes),
 }
 
@@ -47,7 +48,7 @@ impl ByteSize for Outgoing {
     }
 }
 
-/// Who is at the other end, and since when.
+/// The remote side of a connection.
 #[derive(Debug)]
 pub(crate) struct Peer {
     pub(crate) identity: Identity,
@@ -57,7 +58,7 @@ pub(crate) struct Peer {
     pub(crate) accepted: bool,
 }
 
-/// What a connection shares with its endpoint.
+/// The endpoint state that its connections share.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct EndpointContext<'a> {
     pub(crate) settings: &'a Arc<Settings>,
@@ -82,7 +83,7 @@ pub(crate) struct Link {
 }
 
 impl Link {
-    /// Starts the tasks of an admitted connection. `permit` is dropped when the connection is over.
+    /// Spawns the tasks of an admitted connection. `permit` is held until it closes.
     pub(crate) fn start<S: Send + 'static>(
         quinn: quinn::Connection,
         peer: Peer,
@@ -115,7 +116,7 @@ impl Link {
         link
     }
 
-    /// Puts a frame into the queue of the stream it belongs on, if there is capacity.
+    /// Queues a frame on the stream for its size, or fails if that queue is full.
     pub(crate) fn try_send(&self, kind: Kind, correlation: u64, payload: Bytes) -> Result<(), LinkError> {
         self.try_queue(outgoing(kind, correlation, payload, None)?)
     }
@@ -127,13 +128,13 @@ impl Link {
         })
     }
 
-    /// The same, waiting for capacity.
+    /// Like [`Self::try_send`], but waits for capacity.
     pub(crate) async fn send(&self, kind: Kind, correlation: u64, payload: Bytes) -> Result<(), LinkError> {
         let outgoing = outgoing(kind, correlation, payload, None)?;
         self.stream_for(&outgoing).push(outgoing).await.map_err(|_| self.end())
     }
 
-    /// Queues an answer or a refusal; it takes its ask's place with it.
+    /// Queues a response or rejection, which holds the request's permit until written.
     pub(crate) fn respond(&self, kind: Kind, correlation: u64, payload: Bytes, permit: OwnedSemaphorePermit) {
         let bytes = payload.len();
         let (kind, payload) = if bytes <= PAYLOAD_BYTES_MAX {
@@ -144,11 +145,12 @@ impl Link {
         };
         let frame = Frame { kind, correlation, payload };
         let outgoing = Outgoing::Frame { frame, _permit: Some(permit) };
-        // A connection that is gone has nobody to answer to. The permits bound how many answers can wait here.
+        // This fails only if the connection is closed. The permits bound the number of queued responses.
         let _ = self.stream_for(&outgoing).push_anyway(outgoing);
     }
 
-    /// Takes one frame of the other end; waits while too much is under way. `false` once the connection is over.
+    /// Dispatches a received frame, waiting while limits are reached. Returns false if the connection is
+    /// closed.
     pub(crate) async fn receive(self: &Arc<Self>, frame: Frame) -> bool {
         match frame.kind {
             Kind::Answer => self.pending.resolve(frame.correlation, Ok(frame.payload)),
@@ -165,7 +167,8 @@ impl Link {
         self.bulk.room().await;
         let permits = 1 + frame.payload.len() / ASK_BYTES_PER_PERMIT;
         let permits = u32::try_from(permits).unwrap_or(u32::MAX).min(self.in_flight_max);
-        // Waiting would end this task's turn after some asks. The rest would queue unread, where no overload is noticed.
+        // Try without awaiting first, which would use up the task's cooperative budget. Later requests would
+        // then wait unread, hidden from overload detection.
         let permit = match Arc::clone(&self.in_flight).try_acquire_many_owned(permits) {
             Ok(permit) => Ok(permit),
             Err(_) => Arc::clone(&self.in_flight).acquire_many_owned(permits).await,
@@ -175,7 +178,7 @@ impl Link {
         self.inbox.push(Incoming::Ask { payload: frame.payload, responder }).await.is_ok()
     }
 
-    /// The other end sent what is no frame: where the next one starts is unknown, so the connection ends.
+    /// Closes the connection after an invalid frame, because the next frame boundary is unknown.
     pub(crate) fn malformed(&self, what: NotAFrame) {
         self.tallies.malformed_frame();
         let reason = what.to_string();
@@ -186,13 +189,13 @@ impl Link {
         );
     }
 
-    /// Ends the connection from this side.
+    /// Closes the connection locally.
     pub(crate) fn close(&self, close: Close, reason: &str) {
         let error = LinkError::Closed { addr: self.peer.addr, reason: format!("closed locally: {reason}") };
         self.shut(close, reason, error);
     }
 
-    /// Why the connection ended. The first reason stands.
+    /// The close reason. The first one recorded wins.
     pub(crate) fn end(&self) -> LinkError {
         let end = self.end.borrow().clone();
         end.unwrap_or_else(|| LinkError::Closed { addr: self.peer.addr, reason: "shutting down".into() })
@@ -235,7 +238,7 @@ impl Link {
         }
     }
 
-    /// Notices whatever ends a connection: the network, its age, the other end's certificate.
+    /// Handles connection loss, maximum age, and expiry or revocation of the peer's certificate.
     async fn supervise<S>(self: Arc<Self>, mut watch: Watch, permit: S) {
         let mut look = tokio::time::interval(self.settings.expiry_check);
         look.set_missed_tick_behavior(MissedTickBehavior::Delay);

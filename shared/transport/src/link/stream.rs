@@ -16,24 +16,24 @@ use crate::link::closing::Close;
 use crate::link::state::{Link, Outgoing};
 use crate::settings::QUICK_PAYLOAD_BYTES_MAX;
 
-/// The first byte on each stream, and the byte that says "come in".
+/// The first byte of each stream, and the server's acknowledgement of admission.
 const QUICK: u8 = b'Q';
 const BULK: u8 = b'B';
 const WELCOME: u8 = b'W';
 
-/// quinn sends from streams of higher priority first; 0 is where every stream starts.
+/// quinn sends higher-priority streams first. The default is 0.
 const BULK_PRIORITY: i32 = -1;
 
-/// What is written or handed on at once, bytes, unless one frame alone is longer.
+/// The target size of a write or receive batch. A single frame may exceed it.
 pub(crate) const BATCH_BYTES: usize = 64 * 1024;
 
-/// From here on a payload is written as it is instead of being copied behind its header, bytes.
+/// Larger payloads are written as separate chunks, to avoid a copy.
 const COPY_BYTES_MAX: usize = 8 * 1024;
 
-/// Packets taken from a stream at once.
+/// The maximum number of chunks per read.
 const CHUNKS: usize = 64;
 
-/// Both streams, both directions.
+/// A connection's two bidirectional streams.
 pub(crate) struct Streams {
     quick: (SendStream, RecvStream),
     bulk: (SendStream, RecvStream),
@@ -42,14 +42,14 @@ pub(crate) struct Streams {
 /// Opening or accepting the streams failed.
 #[derive(Debug)]
 pub(crate) enum StreamSetupError {
-    /// The connection was lost meanwhile.
+    /// The connection was lost.
     Lost(ConnectionError),
-    /// The other end does not keep to the protocol; in words.
+    /// The peer violated the protocol.
     Protocol(&'static str),
 }
 
 impl Streams {
-    /// Opens both, announces them, and waits to be let in.
+    /// Opens and identifies both streams, then waits for admission.
     pub(crate) async fn open(connection: &quinn::Connection) -> Result<Self, StreamSetupError> {
         let mut quick = connection.open_bi().await?;
         let mut bulk = connection.open_bi().await?;
@@ -63,7 +63,7 @@ impl Streams {
         Ok(Self { quick, bulk }.prioritised())
     }
 
-    /// Accepts both, in whichever order they come.
+    /// Accepts both streams, in either order.
     pub(crate) async fn accept(connection: &quinn::Connection) -> Result<Self, StreamSetupError> {
         let (mut quick, mut bulk) = (None, None);
         while quick.is_none() || bulk.is_none() {
@@ -85,13 +85,13 @@ impl Streams {
         }
     }
 
-    /// Lets the dialer in.
+    /// Confirms admission to the client.
     pub(crate) async fn welcome(&mut self) -> Result<(), StreamSetupError> {
         Ok(self.quick.0.write_all(&[WELCOME]).await?)
     }
 
     fn prioritised(self) -> Self {
-        // Fails only on a stream that is closed, which the first write will notice.
+        // This fails only if the stream is closed, which the first write detects.
         let _ = self.bulk.0.set_priority(BULK_PRIORITY);
         self
     }
@@ -136,7 +136,7 @@ enum Lane {
     Bulk,
 }
 
-/// Writes whatever waits in one queue, together, until the connection is over.
+/// Writes queued frames in batches until the connection closes.
 async fn write(link: Arc<Link>, lane: Lane, mut stream: SendStream) {
     let queue = match lane {
         Lane::Quick => &link.quick,
@@ -156,7 +156,7 @@ async fn write(link: Arc<Link>, lane: Lane, mut stream: SendStream) {
         frames.clear();
         match written {
             Ok(()) => {}
-            // The supervisor says why.
+            // The supervisor records the reason.
             Err(WriteError::ConnectionLost(_)) => return,
             Err(_) => {
                 link.close(Close::Done, "a required stream was stopped");
@@ -166,8 +166,8 @@ async fn write(link: Arc<Link>, lane: Lane, mut stream: SendStream) {
     }
 }
 
-/// Goes to the end of the scheduler's queue. A task that was just woken runs next, and would write each frame by itself while the tasks
-/// behind it have more. `yield_now` would also ask the system for events.
+/// Moves this task to the back of the run queue. A newly woken task runs first, and would write single frames
+/// while other tasks are about to queue more. `yield_now` would also poll the I/O driver.
 async fn let_others_run() {
     let mut has_waited = false;
     std::future::poll_fn(|cx| {
@@ -180,7 +180,7 @@ async fn let_others_run() {
     .await;
 }
 
-/// Frames on their way into one write.
+/// The frames of one vectored write.
 #[derive(Default)]
 struct Batch {
     copied: BytesMut,
@@ -213,14 +213,15 @@ impl Batch {
 
     fn clear(&mut self) {
         self.chunks.clear();
-        // Quinn holds on to what was written. Capacity for a whole batch each time would be a new buffer for each write.
+        // quinn retains the written bytes, so reserving a full batch every time would allocate on every
+        // write.
         if self.copied.capacity() < COPY_BYTES_MAX {
             self.copied.reserve(BATCH_BYTES);
         }
     }
 }
 
-/// Reads frames until the stream or the connection is over.
+/// Reads frames until the stream or connection closes.
 async fn read(link: Arc<Link>, mut stream: RecvStream, payload_bytes_max: usize) {
     let mut decoder = FrameDecoder::new(payload_bytes_max);
     let mut chunks: [Bytes; CHUNKS] = array::from_fn(|_| Bytes::new());
@@ -235,7 +236,7 @@ async fn read(link: Arc<Link>, mut stream: RecvStream, payload_bytes_max: usize)
                 link.close(Close::Done, "a required stream was closed");
                 return;
             }
-            // The connection is lost; its supervisor says why.
+            // The connection is lost. The supervisor records the reason.
             Err(_) => return,
         }
         loop {

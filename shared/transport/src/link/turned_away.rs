@@ -6,23 +6,23 @@ use shared::wire::Plane;
 
 use crate::pki::identity::Identity;
 
-/// A caller that was not admitted.
+/// A rejected incoming connection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TurnedAway {
-    /// Where it called from. Anybody can write any address on a first packet; only with `identity` is it proven.
+    /// The source address. It may be spoofed unless `identity` is set.
     pub remote_addr: SocketAddr,
-    /// Who it is, if TLS trusted its certificate and that names somebody.
+    /// The peer's identity, if its certificate was trusted and contains one.
     pub identity: Option<Identity>,
-    /// Which conversation it wanted, if it came far enough to say so.
+    /// The requested plane, if the handshake got that far.
     pub plane: Option<Plane>,
-    /// Why, in the words that it was told.
+    /// The reason sent to the peer.
     pub reason: String,
 }
 
 impl TurnedAway {
     pub(crate) const TIMEOUT: &str = "the handshake timed out";
 
-    /// Whether the caller only fell silent before it was known.
+    /// Whether the peer timed out before it was identified.
     pub fn is_timeout(&self) -> bool {
         self.reason == Self::TIMEOUT || self.reason.ends_with(&quinn::ConnectionError::TimedOut.to_string())
     }

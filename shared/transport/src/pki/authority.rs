@@ -23,22 +23,22 @@ use crate::pki::pem;
 use crate::pki::tls::NODE_DNS_NAME;
 use crate::settings::Clock;
 
-/// How much earlier than asked a certificate becomes valid, so that a clock that is a little behind accepts it.
+/// Certificates are backdated by this much to tolerate clock skew.
 const CLOCKS_DIFFER_BY_S: u64 = 60 * 60;
 
 const AUTHORITY_NAME_PREFIX: &str = "dynamo authority ";
 
-/// From when until when a certificate is valid, seconds since 1970.
+/// A certificate's validity period, in Unix seconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Window {
-    /// The first second.
+    /// The start, inclusive.
     pub not_before: u64,
-    /// The last second.
+    /// The end, inclusive.
     pub not_after: u64,
 }
 
 impl Window {
-    /// So many days from now (seconds since 1970), begun an hour ago for clocks that differ.
+    /// A period that ends `days` after `now` (Unix seconds). It starts an hour early to tolerate clock skew.
     pub fn days_from(now: u64, days: u32) -> Self {
         Self {
             not_before: now.saturating_sub(CLOCKS_DIFFER_BY_S),
@@ -47,26 +47,26 @@ impl Window {
     }
 }
 
-/// Whom a certificate is for.
+/// The holder of a certificate to be issued.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Subject {
     /// A node.
     Node {
-        /// Its id, drawn for this certificate or kept from the one it replaces.
+        /// The node id: new, or carried over from the certificate being replaced.
         node: NodeId,
-        /// Its name.
+        /// The node's name.
         name: Name,
     },
-    /// An administrator of that name.
+    /// An administrator.
     Admin(Name),
-    /// Somebody of that name who may only look.
+    /// An operator with read-only access to cluster status.
     Operator(Name),
-    /// A program or person of that name who uses data.
+    /// An application or user that reads and writes data.
     Client(Name),
 }
 
 impl Subject {
-    /// The role it gets.
+    /// The role that the certificate grants.
     pub fn role(&self) -> Role {
         match self {
             Self::Node { .. } => Role::Node,
@@ -90,55 +90,55 @@ impl Subject {
     }
 }
 
-/// A certificate authority cannot be made, read or used.
+/// An error from creating, loading or using a CA.
 #[derive(Debug, thiserror::Error)]
 pub enum AuthorityError {
-    /// A file of it cannot be read or written.
+    /// A file cannot be read or written.
     #[error("cannot {verb} {}: {source}", .path.display())]
     File {
-        /// What was tried.
+        /// The operation: `read` or `write`.
         verb: &'static str,
-        /// Which file.
+        /// The file's path.
         path: PathBuf,
-        /// What the operating system said.
+        /// The underlying I/O error.
         source: io::Error,
     },
-    /// Others than its owner may read its key.
+    /// The CA key is accessible to users other than its owner.
     #[error("the CA key {path} is readable by other users (mode {mode:04o}): run `chmod 600 {path}`", path = .path.display())]
     KeyExposed {
-        /// Which file.
+        /// The key file.
         path: PathBuf,
-        /// Its mode.
+        /// Its permission bits.
         mode: u32,
     },
-    /// What was read is not the certificate of a cluster's authority.
+    /// The input is not a cluster CA certificate.
     #[error("not a cluster CA certificate: {0}")]
     NotAnAuthority(String),
-    /// What was read is not its private key.
+    /// The input is not a valid private key.
     #[error("cannot read the CA key: {0}")]
     Key(String),
-    /// The window ends before it begins, or lies beyond what certificates can say.
+    /// The validity period is empty or cannot be represented in a certificate.
     #[error("invalid validity period: Unix time {} to {}", .0.not_before, .0.not_after)]
     NoSuchWindow(Window),
-    /// It has ended; whatever it issued would be trusted by nobody.
+    /// The CA has expired, so a new certificate would not be trusted.
     #[error("the CA expired on {}, so its certificates are no longer trusted", date(*.not_after))]
     Ended {
-        /// Its last second, since 1970.
+        /// The CA's expiry time, in Unix seconds.
         not_after: u64,
     },
-    /// Making a key or a certificate failed.
+    /// Key generation or signing failed.
     #[error("cannot create the certificate: {0}")]
     Signing(#[from] rcgen::Error),
-    /// What was issued cannot be read back.
+    /// The issued certificate has no parsable identity.
     #[error("cannot create the certificate: {0}")]
     NotAnIdentity(#[from] NotAnIdentity),
 }
 
-/// A cluster's certificate authority, key included.
+/// A cluster's certificate authority, including its private key.
 pub struct Authority {
     cluster: ClusterId,
     window: Window,
-    /// Its own first, and that of the one before it while both are trusted.
+    /// This CA's certificate, followed by its predecessors' during a rotation.
     certificate_pem: String,
     issuer: Issuer<'static, KeyPair>,
 }
@@ -150,21 +150,21 @@ impl std::fmt::Debug for Authority {
 }
 
 impl Authority {
-    /// A new authority for a new cluster.
+    /// Creates a self-signed CA for a new cluster.
     pub fn create(cluster: ClusterId, window: Window) -> Result<Self, AuthorityError> {
         let key = KeyPair::generate_for(&PKCS_ED25519)?;
         let mut params = params(window, &format!("{AUTHORITY_NAME_PREFIX}{cluster}"))?;
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-        // Two authorities of one cluster, the old and the new, are told apart by name as well as by key.
+        // Give each CA a unique subject, so that the old and new ones are distinguishable during a rotation.
         let fingerprint = hexadecimal(params.key_identifier(&key).get(..8).unwrap_or_default());
         params.distinguished_name.push(DnType::OrganizationalUnitName, fingerprint);
         let certificate_pem = params.self_signed(&key)?.pem();
         Ok(Self { cluster, window, certificate_pem, issuer: Issuer::new(params, key) })
     }
 
-    /// A new authority for the cluster of those in this file, PEM, which goes on trusting them as long as they last. Their keys are
-    /// not needed: one may be lost.
+    /// Creates a successor to the CAs in a PEM bundle. Its bundle includes those that have not expired, so
+    /// they stay trusted. Their keys are not needed, since one may have been lost.
     pub fn succeed(before_pem: &str, window: Window, clock: &Clock) -> Result<Self, AuthorityError> {
         let (cluster, _) = describe(before_pem)?;
         let mut successor = Self::create(cluster, window)?;
@@ -180,9 +180,9 @@ impl Authority {
         Ok(successor)
     }
 
-    /// The authority in a file, PEM, that was made last, and the file as it is without the others.
+    /// Returns the details and PEM of the most recently created CA in a bundle.
     pub fn newest_in(pem: &str) -> Result<(Believed, String), AuthorityError> {
-        // Of two of one second it is the first: a successor stands before those that it follows.
+        // On a tie, pick the first, because a successor precedes its predecessors.
         let newest = authorities_in(pem)?.into_iter().rev().max_by_key(|(_, said)| said.not_before);
         let (der, said) =
             newest.ok_or_else(|| AuthorityError::NotAnAuthority("no certificate found".into()))?;
@@ -190,12 +190,12 @@ impl Authority {
         Ok((said, pem::written_certificate(&der)))
     }
 
-    /// The authority whose certificate and key these are, PEM.
+    /// Loads a CA from its PEM certificate and private key.
     pub fn from_pem(certificate_pem: &str, key_pem: &str) -> Result<Self, AuthorityError> {
         let key = KeyPair::try_from(&pem::private_key(key_pem).map_err(AuthorityError::Key)?)?;
         let wrong = |reason: &str| AuthorityError::NotAnAuthority(reason.into());
         let all = authorities_in(certificate_pem)?;
-        // Of several in the file it is the one whose key this is.
+        // In a bundle, use the certificate that matches the key.
         let is_its_own = |(der, _): &&(CertificateDer<'static>, Believed)| {
             let read = X509Certificate::from_der(der);
             read.is_ok_and(|(_, read)| {
@@ -210,7 +210,7 @@ impl Authority {
         Ok(Self { cluster, window, certificate_pem: certificate_pem.to_owned(), issuer })
     }
 
-    /// The authority in these files. A key that others may read is refused.
+    /// Loads a CA from files. Rejects a key that other users can access.
     pub fn read(certificate: &Path, key: &Path) -> Result<Self, AuthorityError> {
         let failed = |path: &Path| {
             let path = path.to_owned();
@@ -224,32 +224,32 @@ impl Authority {
         Self::from_pem(&certificate_pem, &key_pem)
     }
 
-    /// The cluster it signs for.
+    /// The cluster that this CA issues certificates for.
     pub fn cluster(&self) -> ClusterId {
         self.cluster
     }
 
-    /// From when until when it is valid.
+    /// The CA's validity period.
     pub fn window(&self) -> Window {
         self.window
     }
 
-    /// Its certificate, which everybody in the cluster needs; with that of the authority before it, while both are trusted.
+    /// The CA bundle that every node and client needs. During a rotation it includes the previous CA.
     pub fn certificate_pem(&self) -> &str {
         &self.certificate_pem
     }
 
-    /// Its private key, which never leaves the administrator's machine.
+    /// The private key, which should never leave the administrator's machine.
     pub fn key_pem(&self) -> String {
         pem::written_key(self.issuer.key().serialized_der())
     }
 
-    /// Puts certificate (0644) and key (0600) on disk; missing folders are made with mode 0700.
+    /// Writes the certificate (mode 0644) and key (0600), creating missing directories (0700).
     pub fn write(&self, certificate: &Path, key: &Path) -> Result<(), AuthorityError> {
         write_pair(certificate, &self.certificate_pem, key, &self.key_pem())
     }
 
-    /// The same, with the key in a form of the caller's own, such as an encrypted one.
+    /// Like [`Self::write`], with a caller-supplied encoding of the key, such as an encrypted one.
     pub fn write_with_key(
         &self,
         certificate: &Path,
@@ -259,12 +259,13 @@ impl Authority {
         write_pair(certificate, &self.certificate_pem, key, key_pem)
     }
 
-    /// A new key and the certificate for it, which ends with the authority at the latest.
+    /// Generates a key and issues a certificate for it, which expires no later than the CA.
     pub fn issue(&self, subject: &Subject, window: Window) -> Result<Issued, AuthorityError> {
         self.issue_for(subject, window, &[])
     }
 
-    /// The same; the certificate also carries these names and addresses of machines. Nobody in the cluster looks at them.
+    /// Like [`Self::issue`], adding host names and IP addresses as subject alternative names. The cluster
+    /// itself does not check them.
     pub fn issue_for(
         &self,
         subject: &Subject,
@@ -297,13 +298,13 @@ impl Authority {
     }
 }
 
-/// A certificate, the key it is for, and what it says.
+/// A newly issued certificate with its private key.
 pub struct Issued {
     /// The certificate.
     pub certificate_pem: String,
     /// Its private key.
     pub key_pem: String,
-    /// Whom it speaks for.
+    /// The identity in the certificate.
     pub identity: Identity,
 }
 
@@ -314,7 +315,7 @@ impl std::fmt::Debug for Issued {
 }
 
 impl Issued {
-    /// Puts certificate (0644) and key (0600) on disk; missing folders are made with mode 0700.
+    /// Writes the certificate (mode 0644) and key (0600), creating missing directories (0700).
     pub fn write(&self, certificate: &Path, key: &Path) -> Result<(), AuthorityError> {
         write_pair(certificate, &self.certificate_pem, key, &self.key_pem)
     }
@@ -337,7 +338,7 @@ fn write_pair(
     write(certificate, certificate_pem, 0o644)
 }
 
-/// A name or an address of a machine, as it stands in a certificate.
+/// Converts a host name or IP address to a subject alternative name.
 fn alternative(name: &str) -> Result<SanType, AuthorityError> {
     Ok(match name.parse() {
         Ok(address) => SanType::IpAddress(address),
@@ -345,7 +346,7 @@ fn alternative(name: &str) -> Result<SanType, AuthorityError> {
     })
 }
 
-/// The names and addresses of machines that a certificate, PEM, carries beside whom it speaks for.
+/// The host names and IP addresses among a PEM certificate's subject alternative names.
 pub fn names_of(certificate_pem: &str) -> Result<Vec<String>, NotAnIdentity> {
     let unreadable = |error: String| NotAnIdentity::Unreadable(error);
     let der = pem::certificate(certificate_pem).map_err(unreadable)?;
@@ -366,19 +367,19 @@ fn address(bytes: &[u8]) -> Option<IpAddr> {
     four.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from)).ok()
 }
 
-/// What the certificate of an authority says of it.
+/// The subject and validity period of a CA certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Believed {
-    /// Its name, as it stands in what it issued: [`Identity::issuer`].
+    /// The subject, which equals [`Identity::issuer`] of the certificates that it signed.
     pub name: String,
-    /// Its first second, since 1970.
+    /// The start of validity, in Unix seconds.
     pub not_before: u64,
-    /// Its last second, since 1970.
+    /// The expiry time, in Unix seconds.
     pub not_after: u64,
 }
 
 impl Believed {
-    /// Every authority in a file, PEM, in its order.
+    /// Parses every certificate in a PEM bundle, in order.
     pub fn all_in(pem: &str) -> Result<Vec<Self>, AuthorityError> {
         Ok(authorities_in(pem)?.into_iter().map(|(_, said)| said).collect())
     }
@@ -400,7 +401,7 @@ fn authorities_in(pem: &str) -> Result<Vec<(CertificateDer<'static>, Believed)>,
     all.into_iter().map(|der| Believed::from_der(&der).map(|said| (der, said))).collect()
 }
 
-/// Which cluster an authority's certificate, PEM, is for, and from when until when it is valid. Of several it is the first.
+/// The cluster and validity period of the first CA in a PEM bundle.
 pub fn describe(certificate_pem: &str) -> Result<(ClusterId, Window), AuthorityError> {
     let der = pem::certificate(certificate_pem).map_err(AuthorityError::NotAnAuthority)?;
     let Believed { not_before, not_after, .. } = Believed::from_der(&der)?;

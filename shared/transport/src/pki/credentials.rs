@@ -19,96 +19,96 @@ use crate::pki::tls;
 use crate::pki::trust::Trust;
 use crate::settings::Clock;
 
-/// Files that are no usable credentials.
+/// An error from loading or validating credentials.
 #[derive(Debug, thiserror::Error)]
 pub enum CredentialsError {
     /// A file is missing or cannot be read.
     #[error("cannot read {}: {source}", .path.display())]
     Unreadable {
-        /// Which file.
+        /// The file's path.
         path: PathBuf,
-        /// What the operating system said.
+        /// The underlying I/O error.
         source: io::Error,
     },
-    /// A file does not hold what it should.
+    /// A file lacks the expected PEM section.
     #[error("{} contains no PEM {what}: {reason}", .path.display())]
     Malformed {
-        /// Which file.
+        /// The file's path.
         path: PathBuf,
-        /// What was looked for.
+        /// The expected content, such as `certificate`.
         what: &'static str,
-        /// What was found wrong.
+        /// The parse error.
         reason: String,
     },
     /// The key is accessible to all users, or writable by its group.
     #[error("the private key {path} is readable by other users (mode {mode:04o}): run `chmod 600 {path}`", path = .path.display())]
     KeyExposed {
-        /// Which file.
+        /// The key file.
         path: PathBuf,
-        /// Its mode.
+        /// Its permission bits.
         mode: u32,
     },
-    /// Key and certificate are not a pair.
+    /// The key does not match the certificate.
     #[error("the key {} does not match the certificate {}", .key.display(), .certificate.display())]
     Mismatch {
-        /// The file of the certificate.
+        /// The certificate file.
         certificate: PathBuf,
-        /// The file of the key.
+        /// The key file.
         key: PathBuf,
     },
-    /// The certificate is no longer valid.
+    /// The certificate has expired.
     #[error("the certificate {} expired on {}", .path.display(), date(*.not_after))]
     Expired {
-        /// Which file.
+        /// The certificate file.
         path: PathBuf,
-        /// Its last second, since 1970.
+        /// The expiry time, in Unix seconds.
         not_after: u64,
     },
     /// The certificate is not valid yet.
     #[error("the certificate {} is not valid until {}; check the system clock", .path.display(), date(*.not_before))]
     NotYetValid {
-        /// Which file.
+        /// The certificate file.
         path: PathBuf,
-        /// Its first second, since 1970.
+        /// The start of validity, in Unix seconds.
         not_before: u64,
     },
-    /// The certificate was not signed by that authority.
+    /// The certificate is not signed by a trusted CA.
     #[error("the certificate {} is not signed by the CA {}: {reason}", .path.display(), .authority.display())]
     OtherAuthority {
-        /// The file of the certificate.
+        /// The certificate file.
         path: PathBuf,
-        /// The file of the authority.
+        /// The CA file.
         authority: PathBuf,
-        /// What verification said.
+        /// The verification error.
         reason: String,
     },
-    /// The CA has expired: what it issued is no longer trusted.
+    /// The CA has expired, so its certificates are not trusted.
     #[error("the CA {} expired on {}, so its certificates are no longer trusted", .path.display(), date(*.not_after))]
     AuthorityEnded {
-        /// The file of the authority.
+        /// The CA file.
         path: PathBuf,
-        /// Its last second, since 1970.
+        /// The CA's expiry time, in Unix seconds.
         not_after: u64,
     },
-    /// The certificate speaks for nobody.
+    /// The certificate contains no valid identity.
     #[error("{}: {source}", .path.display())]
     Nobody {
-        /// Which file.
+        /// The certificate file.
         path: PathBuf,
-        /// What is missing.
+        /// The parse error.
         source: NotAnIdentity,
     },
-    /// Cryptography refuses the key or the authority for another reason.
+    /// The TLS library rejected a key or certificate for another reason.
     #[error("{} cannot be used: {reason}", .path.display())]
     Unusable {
-        /// Which file.
+        /// The rejected file.
         path: PathBuf,
-        /// What it said.
+        /// The library's error.
         reason: String,
     },
 }
 
-/// A certificate with its key, and the authority that is trusted. Cheap to clone.
+/// A certificate, its private key and the trusted CAs. Cheap to clone.
 #[derive(Clone)]
 pub struct Credentials {
     pub(crate) identity: Arc<Identity>,
@@ -125,7 +125,7 @@ impl fmt::Debug for Credentials {
     }
 }
 
-/// The three files, as the errors name them.
+/// File names for error messages.
 struct Paths<'a> {
     authority: &'a Path,
     certificate: &'a Path,
@@ -133,14 +133,14 @@ struct Paths<'a> {
 }
 
 impl Credentials {
-    /// Reads the authority's certificate, the own certificate (with any chain below the authority), and its key.
+    /// Loads and validates the CA bundle, the certificate with any intermediates, and the private key.
     pub fn read(authority: &Path, certificate: &Path, key: &Path) -> Result<Self, CredentialsError> {
         let (authority_pem, certificate_pem) = (read_pem(authority)?, read_pem(certificate)?);
         let paths = Paths { authority, certificate, key };
         Self::checked(&paths, &authority_pem, &certificate_pem, &read_key(key)?, &Clock::system())
     }
 
-    /// The same from memory, with the time to check the certificate's validity against.
+    /// Like [`Self::read`], from PEM strings. Validity periods are checked against `clock`.
     pub fn from_pem(
         authority_pem: &str,
         certificate_pem: &str,
@@ -155,17 +155,17 @@ impl Credentials {
         Self::checked(&paths, authority_pem, certificate_pem, key_pem, clock)
     }
 
-    /// Whom the certificate speaks for.
+    /// The identity in the certificate.
     pub fn identity(&self) -> &Identity {
         &self.identity
     }
 
-    /// Every authority that is trusted: its subject, and until when its certificate is valid.
+    /// The subject and expiry date of each trusted CA.
     pub fn authorities(&self) -> &[String] {
         &self.authorities
     }
 
-    /// Those in the same file that have ended, and are no longer trusted.
+    /// The subject and expiry date of each expired CA in the bundle. These are not trusted.
     pub fn ended_authorities(&self) -> &[String] {
         &self.ended
     }
@@ -192,7 +192,7 @@ impl Credentials {
         }
         let told = |some: &[&(_, Believed)]| some.iter().map(|(_, authority)| described(authority)).collect();
         let (believed, ended) = (told(&lasting), told(&ended));
-        // Those that have ended too: whoever comes with their certificates is told why they are refused.
+        // Include expired CAs, so that their certificates are rejected as expired rather than unknown.
         let trust = authorities.iter().map(|(der, authority)| (der.clone(), authority.not_after)).collect();
         let trust = Trust::new(trust).map_err(|error| unusable(paths.authority, &error))?;
         let chain = certificates(paths.certificate, certificate_pem)?;
@@ -250,7 +250,7 @@ pub(crate) fn check_validity(
     Ok(())
 }
 
-/// Whom the certificate speaks for, once the authority and the clock agree to it.
+/// Verifies the chain and its validity periods, and returns the leaf's identity.
 fn verified(
     paths: &Paths<'_>,
     authorities: &[(CertificateDer<'static>, Believed)],
@@ -282,7 +282,7 @@ fn verified(
     Ok(identity)
 }
 
-/// Every authority in a file, with what it says of itself.
+/// Parses every certificate in a CA bundle.
 fn authorities(
     path: &Path,
     text: &str,
@@ -294,12 +294,12 @@ fn authorities(
     certificates(path, text)?.into_iter().map(described).collect()
 }
 
-/// Whose certificate it is, and until when it is valid.
+/// Formats a CA's subject and expiry date.
 fn described(authority: &Believed) -> String {
     format!("{}, valid until {}", authority.name, date(authority.not_after))
 }
 
-/// At least one certificate.
+/// Parses the certificates in `text`, requiring at least one.
 pub(crate) fn certificates(
     path: &Path,
     text: &str,
@@ -315,7 +315,7 @@ pub(crate) fn unusable(path: &Path, reason: &dyn fmt::Display) -> CredentialsErr
     CredentialsError::Unusable { path: path.to_owned(), reason: reason.to_string() }
 }
 
-/// A second since 1970, for people.
+/// Formats Unix seconds as a UTC date and time.
 pub(crate) fn date(second: u64) -> String {
     let date =
         i64::try_from(second).ok().and_then(|second| time::OffsetDateTime::from_unix_timestamp(second).ok());

@@ -18,24 +18,24 @@ use crate::pki::pem;
 
 const SCHEME: &str = "dynamo://";
 
-/// What a certificate may be used for.
+/// The permissions that a certificate grants.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Role {
     /// A node of the cluster: replication and status.
     Node,
-    /// May change the cluster, and use its data.
+    /// May change the cluster, and read and write data.
     Admin,
-    /// May look and change nothing.
+    /// May only read cluster status.
     Operator,
-    /// May use data.
+    /// May read and write data.
     Client,
 }
 
 impl Role {
-    /// All of them.
+    /// All roles.
     pub const ALL: [Self; 4] = [Self::Node, Self::Admin, Self::Operator, Self::Client];
 
-    /// The role as it stands in a certificate.
+    /// The role's name in the identity URI.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Node => "node",
@@ -45,13 +45,13 @@ impl Role {
         }
     }
 
-    /// The role of that name.
+    /// Parses a role name.
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|role| role.as_str() == name)
     }
 
-    /// Who may hold which conversation. (A client sees only its own requests on the look plane; that is for whoever
-    /// answers there to keep.)
+    /// Whether this role may connect to a plane. Every role may use [`Plane::Look`], where the server must
+    /// restrict a client to its own requests.
     pub fn may_use(self, plane: Plane) -> bool {
         match plane {
             Plane::Peer => self == Self::Node,
@@ -68,24 +68,24 @@ impl fmt::Display for Role {
     }
 }
 
-/// Whom a certificate speaks for, and until when.
+/// The holder, issuer and validity period of a certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Identity {
-    /// The cluster it belongs to.
+    /// The holder's cluster.
     pub cluster: ClusterId,
-    /// What it may be used for.
+    /// The holder's permissions.
     pub role: Role,
-    /// The node's or the person's or the program's name.
+    /// The name of the node, user or application.
     pub name: Name,
-    /// Which node; `Some` exactly if the role is [`Role::Node`].
+    /// The node id; `Some` exactly if the role is [`Role::Node`].
     pub node: Option<NodeId>,
-    /// Who issued the certificate, by its name: the authority, as [`crate::authority::Believed`] has it.
+    /// The issuing CA's subject, as in [`crate::authority::Believed`].
     pub issuer: String,
     /// The certificate's serial number, lower-case hexadecimal.
     pub serial: String,
-    /// From when it is valid, seconds since 1970.
+    /// The start of validity, in Unix seconds.
     pub not_before: u64,
-    /// Until when it is valid, seconds since 1970.
+    /// The expiry time, in Unix seconds.
     pub not_after: u64,
 }
 
@@ -95,30 +95,30 @@ impl fmt::Display for Identity {
     }
 }
 
-/// A certificate speaks for nobody.
+/// An error from parsing a certificate's identity.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotAnIdentity {
-    /// It is no certificate.
+    /// The input is not a valid certificate.
     #[error("cannot parse the certificate: {0}")]
     Unreadable(String),
-    /// It names no role.
+    /// The certificate has no identity URI.
     #[error("the certificate has no role: its subject alternative name has no URI")]
     NoRole,
-    /// It names several.
+    /// The certificate has more than one URI.
     #[error("the certificate has {0} URIs in its subject alternative name; expected one")]
     Several(usize),
-    /// The name is none of ours.
+    /// The URI is not a valid `dynamo://` identity.
     #[error("the certificate's URI `{0}` does not specify a cluster, role and name")]
     Malformed(String),
 }
 
 impl Identity {
-    /// The identity in the first certificate of a file, PEM.
+    /// Parses the identity of the first certificate in PEM text.
     pub fn from_pem(pem: &str) -> Result<Self, NotAnIdentity> {
         Self::from_der(&pem::certificate(pem).map_err(NotAnIdentity::Unreadable)?)
     }
 
-    /// The identity in a certificate, DER.
+    /// Parses the identity of a DER certificate.
     pub fn from_der(der: &[u8]) -> Result<Self, NotAnIdentity> {
         let unreadable = |error: &dyn fmt::Display| NotAnIdentity::Unreadable(error.to_string());
         let (_, certificate) = X509Certificate::from_der(der).map_err(|error| unreadable(&error))?;
@@ -153,7 +153,7 @@ impl Identity {
     }
 }
 
-/// The URI that stands for an identity in a certificate.
+/// Encodes an identity as a URI.
 pub(crate) fn uri_of(cluster: ClusterId, role: Role, node: Option<NodeId>, name: &Name) -> String {
     match node {
         Some(node) => format!("{SCHEME}{cluster}/{role}/{node}/{name}"),

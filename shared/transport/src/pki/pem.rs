@@ -11,7 +11,7 @@ const BEGIN: &str = "-----BEGIN ";
 const END: &str = "-----END ";
 const DASHES: &str = "-----";
 
-/// Blocks that are no certificate and no key as they are wanted, and what to do with them.
+/// Unsupported PEM labels, with an error message for each.
 const OTHER_BLOCKS: [(&str, &str); 5] = [
     ("ENCRYPTED PRIVATE KEY", "the key is encrypted: decrypt it with `openssl pkey -in FILE -out PLAIN`"),
     (
@@ -23,7 +23,7 @@ const OTHER_BLOCKS: [(&str, &str); 5] = [
     ("PUBLIC KEY", "it is a public key"),
 ];
 
-/// The text of a file of certificates and keys, with every marker on a line of its own.
+/// Decodes a PEM file and normalizes its line breaks.
 pub(crate) fn read(bytes: &[u8]) -> Result<String, String> {
     if let Some(form) = binary_form(bytes) {
         return Err(form.to_owned());
@@ -31,7 +31,7 @@ pub(crate) fn read(bytes: &[u8]) -> Result<String, String> {
     text::decode(bytes).map(|text| tidy(&text)).map_err(|error| error.to_string())
 }
 
-/// The name of a binary form, and the command that turns it into PEM. Such files begin with a sequence of ASN.1.
+/// Detects binary formats by their leading ASN.1 SEQUENCE, and returns a message with the conversion command.
 fn binary_form(bytes: &[u8]) -> Option<&'static str> {
     let (inside, is_long) = match bytes {
         [0x30, 0x82, _, _, inside @ ..] | [0x30, 0x81, _, inside @ ..] => (inside, true),
@@ -45,7 +45,7 @@ fn binary_form(bytes: &[u8]) -> Option<&'static str> {
         [0x02, 0x01, ..] => Some(
             "it is a key in DER, not PEM: convert it with `openssl pkey -inform der -in FILE -out FILE.pem`",
         ),
-        // A short one would be text: it begins with two zeros.
+        // Require a long-form length, because 0x30 is also the character `0` and could be text.
         [0x30, ..] if is_long => Some(
             "it is DER, not PEM: convert a certificate with `openssl x509 -inform der -in FILE -out FILE.pem`",
         ),
@@ -53,9 +53,9 @@ fn binary_form(bytes: &[u8]) -> Option<&'static str> {
     }
 }
 
-/// Puts every marker on a line of its own, and what stands between two of them on lines as long as any reader takes.
+/// Puts each BEGIN and END marker on its own line, and rewraps the base64 between them.
 pub(crate) fn tidy(text: &str) -> String {
-    // Where a key stood in a string of JSON, its line breaks may be two characters each.
+    // A key copied from a JSON string may have escaped line breaks.
     let text = text.replace("\\r", "").replace("\\n", "\n");
     let mut tidied = String::with_capacity(text.len() + 64);
     let mut is_inside = false;
@@ -72,7 +72,7 @@ pub(crate) fn tidy(text: &str) -> String {
     tidied + rest
 }
 
-/// What stands before the next marker, the marker, and what stands behind it. A damaged one is none.
+/// Splits `text` into `(before, marker, after)` at the next well-formed marker.
 fn next_marker(text: &str) -> Option<(&str, &str, &str)> {
     let places = text.match_indices(DASHES).map(|(place, _)| place);
     places.into_iter().find_map(|place| {
@@ -85,7 +85,7 @@ fn next_marker(text: &str) -> Option<(&str, &str, &str)> {
     })
 }
 
-/// Base64 comes in lines of 64, whatever it came in. Anything else stays as it is, but for blanks at its end.
+/// Appends base64 wrapped at 64 columns. Other text is kept as is, except for trailing spaces and tabs.
 fn push_contents(tidied: &mut String, contents: &str, is_inside: bool) {
     let is_fit = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'/' | b'=');
     if !is_inside || !contents.bytes().all(|byte| byte.is_ascii_whitespace() || is_fit(byte)) {
@@ -101,7 +101,7 @@ fn push_contents(tidied: &mut String, contents: &str, is_inside: bool) {
     }
 }
 
-/// Every certificate, and at least one; or why there is none.
+/// Parses all certificates, requiring at least one.
 pub(crate) fn certificates(text: &str) -> Result<Vec<CertificateDer<'static>>, String> {
     let text = tidy(text);
     let found = CertificateDer::pem_slice_iter(text.as_bytes()).collect::<Result<Vec<_>, _>>();
@@ -109,7 +109,7 @@ pub(crate) fn certificates(text: &str) -> Result<Vec<CertificateDer<'static>>, S
     if found.is_empty() {
         return Err(nothing_in(&text));
     }
-    // A block that is begun and not ended swallows what follows.
+    // A section without an END line swallows the next one.
     if found.len() < text.matches("-----BEGIN CERTIFICATE-----").count() {
         return Err("a certificate has no END line: copy the file again".to_owned());
     }
@@ -130,7 +130,7 @@ pub(crate) fn private_key(text: &str) -> Result<PrivateKeyDer<'static>, String> 
     })
 }
 
-/// What there is instead.
+/// The error for a missing section, which names any unsupported section found instead.
 fn nothing_in(text: &str) -> String {
     let other = OTHER_BLOCKS.iter().find(|(label, _)| text.contains(&format!("{BEGIN}{label}{DASHES}")));
     other.map_or("no matching section found", |(_, words)| words).to_owned()
@@ -146,15 +146,15 @@ fn fault(error: &pem::Error) -> &'static str {
     }
 }
 
-/// A certificate, in PEM.
+/// Encodes a certificate as PEM.
 pub(crate) fn written_certificate(der: &[u8]) -> String {
     written("CERTIFICATE", der.to_vec())
 }
 
-/// A private key as programs write it that read nothing newer: PKCS #8 in its first version, without the public key, which
-/// follows from the private one.
+/// Encodes a private key as PEM. Ed25519 keys use PKCS #8 v1, because some tools cannot read v2. This omits
+/// the public key, which can be derived.
 pub(crate) fn written_key(der: &[u8]) -> String {
-    /// What stands before the 32 bytes of an Ed25519 key (RFC 8410), in both versions but for the two first numbers.
+    /// The DER prefix of a 32-byte Ed25519 key (RFC 8410). In v2, only the length and version differ.
     const AHEAD: [u8; 16] = [0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 4, 0x22, 4, 0x20];
     let is_ed25519 = der.get(5..AHEAD.len()) == AHEAD.get(5..);
     let secret = der.get(AHEAD.len()..AHEAD.len() + 32).filter(|_| is_ed25519);

@@ -11,15 +11,15 @@ use quinn::EndpointConfig;
 use quinn::crypto::{CryptoError, HmacKey};
 use quinn_proto::HashedConnectionIdGenerator;
 
-/// At most one answer in so long. Only ids that this key has made are answered, each with fewer bytes than came, so that
-/// strangers gain nothing by asking; and thousands of connections are told within the second.
+/// Short enough to reset thousands of connections within a second. This allows no amplification: only ids
+/// generated with this key get a reset, which is smaller than the packet that caused it.
 const BETWEEN_RESETS: Duration = Duration::from_micros(100);
 
-/// The secrets of one private key.
+/// The secrets derived from one private key.
 #[derive(Clone)]
 pub(crate) struct ResetSecrets {
     proofs: [u8; 32],
-    /// Recognises ids cheaply, so that strangers' packets are not answered; protects nothing.
+    /// Recognises our connection ids cheaply, so that stray packets get no reply. Not a security measure.
     ids: u64,
 }
 
@@ -31,7 +31,7 @@ impl ResetSecrets {
         Self { proofs, ids: u64::from_le_bytes(*ids) }
     }
 
-    /// The configuration of an endpoint that can take back what an earlier life of it has left.
+    /// Configures an endpoint that can reset the connections of its previous incarnation.
     pub(crate) fn endpoint_config(&self) -> EndpointConfig {
         let mut config = EndpointConfig::new(Arc::new(ResetKey(self.proofs)));
         let ids = self.ids;
@@ -41,7 +41,7 @@ impl ResetSecrets {
     }
 }
 
-/// Signs the id of a connection that is no more.
+/// Derives stateless reset tokens from connection ids.
 struct ResetKey([u8; 32]);
 
 impl HmacKey for ResetKey {
@@ -75,7 +75,7 @@ mod tests {
         let caller = ([127, 0, 0, 1], 7400).into();
         let began = Instant::now();
         let is_told = |&millisecond: &u64| {
-            // A packet with a short header, of a connection that nobody here knows.
+            // A short-header packet for an unknown connection.
             let packet = [&[0x40][..], &*ids.generate_cid(), &[7; 40]].concat();
             let now = began + Duration::from_millis(millisecond);
             let answer = back.handle(now, caller, None, None, packet[..].into(), &mut Vec::new());

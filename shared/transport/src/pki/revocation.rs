@@ -9,11 +9,11 @@ use tokio::sync::watch;
 
 use crate::pki::identity::Identity;
 
-/// What is revoked at an endpoint. Cheap to clone; all clones are one.
+/// An endpoint's revoked serial numbers. Clones are cheap and share the list.
 #[derive(Debug, Clone)]
 pub(crate) struct RevocationList(watch::Sender<Arc<BTreeSet<String>>>);
 
-/// What one connection watches.
+/// One connection's subscription to the list.
 #[derive(Debug)]
 pub(crate) struct Watch(watch::Receiver<Arc<BTreeSet<String>>>);
 
@@ -24,7 +24,7 @@ impl Default for RevocationList {
 }
 
 impl RevocationList {
-    /// Exactly these are, from now on. Nothing happens where that is no change.
+    /// Replaces the list, and notifies connections if it changed.
     pub(crate) fn set(&self, serials: BTreeSet<String>) {
         let serials: BTreeSet<String> =
             serials.into_iter().map(|serial| serial_in_certificate(&serial)).collect();
@@ -37,22 +37,23 @@ impl RevocationList {
         });
     }
 
-    /// Why somebody is not trusted, in words; `None`: nothing is known against it.
+    /// Returns the rejection message if the certificate is revoked.
     pub(crate) fn against(&self, identity: &Identity) -> Option<String> {
         has(&self.0.borrow(), identity).then(|| words(identity))
     }
 
-    /// For a connection, from now on.
+    /// Subscribes to changes.
     pub(crate) fn watch(&self) -> Watch {
         let mut receiver = self.0.subscribe();
-        // What was revoked between admission and now is looked at once.
+        // Check immediately, in case of a revocation since admission.
         receiver.mark_changed();
         Watch(receiver)
     }
 }
 
 impl Watch {
-    /// Resolves when the certificate is revoked, with the words for it; `None`: the endpoint is gone, and nobody revokes anything.
+    /// Waits until the certificate is revoked, and returns the rejection message. Returns `None` if the
+    /// endpoint is dropped.
     pub(crate) async fn revoked(&mut self, identity: &Identity) -> Option<String> {
         loop {
             self.0.changed().await.ok()?;
@@ -67,9 +68,10 @@ fn has(serials: &BTreeSet<String>, identity: &Identity) -> bool {
     serials.contains(&serial_in_certificate(&identity.serial))
 }
 
-/// A serial number as certificates have it, from how programs print it: some leave leading zeros out, and others have more of them.
+/// Normalizes a hexadecimal serial number to its DER form, because tools differ in how many leading zeros
+/// they print.
 ///
-/// A certificate has whole bytes, as few as there may be, and one more if the first bit would be set.
+/// DER uses the fewest whole bytes, with a leading zero byte if the high bit would be set.
 pub fn serial_in_certificate(digits: &str) -> String {
     let digits = digits.trim_start_matches('0');
     if digits.is_empty() {

@@ -33,7 +33,7 @@ impl ServerCertificate {
         Ok(Self { key: credentials::certified_key(certificate, key, chain, private)?, subject, not_after })
     }
 
-    /// The last second of its validity, since 1970.
+    /// The expiry time, in Unix seconds.
     pub fn not_after(&self) -> u64 {
         self.not_after
     }

@@ -22,14 +22,14 @@ use crate::settings::Settings;
 /// The DNS name in every node's certificate.
 pub(crate) const NODE_DNS_NAME: &str = "dynamo";
 
-/// Callers whose first packet waits to be looked at.
+/// The limit on connection attempts waiting to be accepted.
 const INCOMING_MAX: usize = 4096;
 
-/// Packets that are kept for one such caller, and for all of them, bytes.
+/// The limits on buffered packets for one such attempt and for all of them.
 const INCOMING_BYTES_MAX: u64 = 16 * 1024;
 const INCOMING_BYTES_MAX_TOTAL: u64 = 16 * 1024 * 1024;
 
-/// A TLS configuration cannot be made of these credentials; the reason in words.
+/// The credentials cannot be used in a TLS configuration.
 #[derive(Debug, thiserror::Error)]
 #[error("TLS cannot use the certificate: {0}")]
 pub(crate) struct Unusable(String);
@@ -40,7 +40,8 @@ impl Unusable {
     }
 }
 
-/// The one set of algorithms: AES-128 first (QUIC needs it anyway), one key exchange.
+/// The fixed set of algorithms, with a single key exchange. AES-128 is preferred, since QUIC requires it
+/// anyway.
 pub(crate) fn provider() -> Arc<CryptoProvider> {
     Arc::new(CryptoProvider {
         cipher_suites: vec![
@@ -53,8 +54,8 @@ pub(crate) fn provider() -> Arc<CryptoProvider> {
     })
 }
 
-/// What a node accepts with: every plane in every protocol, the newest first, which is the order that decides; and every role: who may use
-/// which plane is decided after the handshake, in words.
+/// A node's server configuration. It offers every plane and protocol version, and the server's newest-first
+/// order decides. Roles are checked after the handshake, so that a rejection can carry a reason.
 pub(crate) fn server(
     credentials: &Credentials,
     settings: &Settings,
@@ -81,12 +82,14 @@ pub(crate) fn server(
 }
 
 impl Credentials {
-    /// What a node accepts applications with over TCP. A caller may come without a certificate, so the server has to ask for a token then.
+    /// The TLS configuration for a node's TCP application ports. Client certificates are optional, so the
+    /// server must require a token from clients without one.
     pub fn tcp_server(&self) -> Result<rustls::ServerConfig, rustls::Error> {
         self.tcp_config(&self.key)
     }
 
-    /// The same, presenting `certificate` instead of the node's own. Client certificates are still verified against the cluster's CA.
+    /// Like [`Self::tcp_server`], but presents `certificate` instead of the node's own. Client certificates
+    /// are still verified against the cluster's CA.
     pub fn tcp_server_with(
         &self,
         certificate: &ServerCertificate,
@@ -107,7 +110,7 @@ impl Credentials {
     }
 }
 
-/// What one dials a plane with.
+/// The client configuration for one plane.
 pub(crate) fn client(
     credentials: &Credentials,
     plane: Plane,
@@ -116,7 +119,7 @@ pub(crate) fn client(
     let mut tls = rustls::ClientConfig::builder_with_details(provider(), Arc::new(settings.clock.clone()))
         .with_protocol_versions(&[&TLS13])
         .map_err(Unusable::because)?
-        // Verified all the same; see there.
+        // The custom verifier still performs full verification. See `trust`.
         .dangerous()
         .with_custom_certificate_verifier(credentials.trust.nodes())
         .with_client_cert_resolver(Arc::new(SingleCertAndKey::from(Arc::clone(&credentials.key))));

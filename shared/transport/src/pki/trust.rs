@@ -17,22 +17,22 @@ use rustls::{
 
 use crate::pki::tls::provider;
 
-/// An authority that is trusted until its expiry time, since 1970.
+/// A CA that is trusted until `not_after`, in Unix seconds.
 #[derive(Debug)]
 struct Anchor<V: ?Sized> {
     not_after: u64,
     verifier: Arc<V>,
 }
 
-/// All authorities, each with a verifier of its own.
+/// One verifier per CA.
 #[derive(Debug)]
 struct Verifiers<V: ?Sized> {
-    /// Of all of them: for what has nothing to do with who signed a certificate.
+    /// A verifier over all CAs, for checks that do not depend on the issuer.
     all: Arc<V>,
     each: Vec<Anchor<V>>,
 }
 
-/// Whom a process trusts. Cheap to clone.
+/// The client and server verifiers for the trusted CAs. Cheap to clone.
 #[derive(Debug, Clone)]
 pub(crate) struct Trust {
     callers: Arc<Verifiers<dyn ClientCertVerifier>>,
@@ -40,7 +40,7 @@ pub(crate) struct Trust {
 }
 
 impl Trust {
-    /// Trusts these, each until its expiry time.
+    /// Builds verifiers from CA certificates and their expiry times.
     pub(crate) fn new(authorities: Vec<(CertificateDer<'static>, u64)>) -> Result<Self, String> {
         let mut all = RootCertStore::empty();
         let mut each = Vec::new();
@@ -84,7 +84,8 @@ impl<V: ?Sized> Verifiers<V> {
         Ok(Self { all: build(Arc::clone(all))?, each: each.iter().map(anchor).collect::<Result<_, _>>()? })
     }
 
-    /// What the first says that knows the certificate and still lasts; else why nobody vouches for it.
+    /// Succeeds if any unexpired CA accepts the certificate. Otherwise prefers a specific error to
+    /// `UnknownIssuer`.
     fn verifier<T>(&self, now: UnixTime, ask: impl Fn(&V) -> Result<T, Error>) -> Result<T, Error> {
         let mut refusal = CertificateError::UnknownIssuer.into();
         for Anchor { not_after, verifier } in &self.each {
@@ -99,7 +100,7 @@ impl<V: ?Sized> Verifiers<V> {
     }
 }
 
-/// Signatures are checked in the same way whoever is trusted.
+/// Delegates handshake signature checks, which do not depend on the CA.
 macro_rules! signatures_as_all {
     () => {
         fn verify_tls12_signature(
@@ -143,7 +144,7 @@ impl ClientCertVerifier for Verifiers<dyn ClientCertVerifier> {
     signatures_as_all!();
 }
 
-/// Verifies a client's certificate only if it shows one.
+/// Verifies a client certificate only if one is presented.
 #[derive(Debug)]
 pub(crate) struct OptionalClientAuth {
     pub(crate) all: Arc<dyn ClientCertVerifier>,

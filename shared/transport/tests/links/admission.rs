@@ -1,4 +1,4 @@
-//! Who is let in, who is not, and whether both ends learn why.
+//! Authentication and authorisation, and the errors that each side sees.
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
@@ -69,7 +69,7 @@ async fn the_accepting_side_knows_who_is_calling() {
     assert_eq!(dialled.identity(), node.identity());
 }
 
-/// The alert with which a bare connection was closed, now or within its handshake.
+/// The TLS alert that closed a raw connection, during or after its handshake.
 async fn alert(dialled: Result<(quinn::Endpoint, quinn::Connection), ConnectionError>) -> u64 {
     let error = match dialled {
         Ok((_endpoint, connection)) => connection.closed().await,
@@ -111,7 +111,7 @@ async fn whoever_is_turned_away_is_reported_with_what_is_known_of_him() {
     assert!(node.accept().await.is_none());
 }
 
-/// A node that was stopped while it dialled the others stood in their audit as refused.
+/// A node that shuts down while dialling must not appear as rejected in its peers' audit logs.
 #[tokio::test]
 async fn whoever_hangs_up_was_not_turned_away() {
     let authority = authority(1);
@@ -145,7 +145,7 @@ async fn a_certificate_of_another_authority_is_refused_by_either_end() {
         matches!(stranger, LinkError::NotAuthorised { by: By::Us, cause: Distrust::OtherAuthority, .. }),
         "{stranger}"
     );
-    // One that believes both authorities, so that only the node has reason to refuse.
+    // This client trusts both CAs, so only the node rejects the handshake.
     let issued = theirs.issue(&subject(Role::Admin), long()).unwrap();
     let both = [ours.certificate_pem(), theirs.certificate_pem()].concat();
     let trusting =
@@ -158,12 +158,12 @@ async fn a_certificate_of_another_authority_is_refused_by_either_end() {
     );
     let words = refused.to_string();
     assert!(words.contains("it is not signed by the cluster's CA"), "{words}");
-    // The one that hung up by itself is counted among the others.
+    // The client that aborted its own handshake counts as `refused_other`.
     let seen = || (node.counters().refused_other_authority, node.counters().refused_other);
     eventually(seen, (1, 1)).await;
 }
 
-/// How dialling a node whose clock shows another time fails.
+/// The error from dialling a node whose clock is set to `node_clock`.
 async fn dialled_at(node_clock: u64, window: Window) -> LinkError {
     let authority = authority(1);
     let settings = Settings { clock: Clock::new(move || node_clock), ..Settings::default() };
@@ -206,7 +206,7 @@ async fn an_expired_node_is_refused_by_the_dialer() {
     );
 }
 
-/// Certificates that outlast their authority, as others may issue them, are believed as long as it lasts, and no longer.
+/// Other tools can issue certificates that outlive their CA. They are trusted only until the CA expires.
 #[tokio::test]
 async fn what_an_authority_issued_is_refused_by_either_end_once_it_has_ended() {
     let authority = Authority::create(ClusterId(1), Window::days_from(now(), 10)).unwrap();
@@ -268,7 +268,7 @@ async fn a_dialer_makes_sure_that_it_reached_a_node_of_its_cluster() {
         let error = caller.dial(impostor.local_addr().unwrap(), Plane::Client).await.unwrap_err();
         assert!(matches!(&error, LinkError::WrongPeer { reason, .. } if reason.contains(words)), "{error}");
     }
-    // An honest admin certificate is not even good for serving TLS.
+    // A real admin certificate is not valid as a server certificate.
     let impostor = fixture::bare_server(&authority.issue(&subject(Role::Admin), long()).unwrap());
     let error = caller.dial(impostor.local_addr().unwrap(), Plane::Client).await.unwrap_err();
     assert!(matches!(error, LinkError::NotAuthorised { by: By::Us, .. }), "{error}");

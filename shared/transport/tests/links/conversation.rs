@@ -1,4 +1,4 @@
-//! Asking and telling over one connection.
+//! Requests and one-way messages on a single connection.
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
@@ -117,7 +117,7 @@ async fn telling_into_a_full_queue_fails_and_leaves_the_rest_intact() {
     let (one, two) = (node(&authority), node_with(&authority, settings));
     let (dialled, accepted) = tokio::join!(two.dial(one.local_addr(), Plane::Peer), one.accept());
     let (dialled, accepted) = (dialled.unwrap(), accepted.unwrap().connection);
-    // The runtime has one thread: nothing is written before this test waits.
+    // The runtime is single-threaded, so nothing is written until this test awaits.
     for number in 0..4 {
         dialled.try_tell(Bytes::from(vec![number])).unwrap();
     }
@@ -152,7 +152,7 @@ async fn an_answer_that_does_not_come_ends_at_the_deadline_and_frees_its_slot() 
     let error = asking.ask(Bytes::from_static(b"x"), soon_over).await.unwrap_err();
     assert_eq!(error, LinkError::Deadline { addr: node.local_addr() });
     assert_eq!(asking.asks_under_way(), 0);
-    // The late answer finds nobody, and the connection lives on.
+    // The late response is discarded, and the connection stays open.
     ask(answering.next_incoming()).await.1.answer(Bytes::from_static(b"late"));
     tokio::spawn(fixture::echo_on(answering));
     fixture::assert_answers(&asking).await;

@@ -1,4 +1,4 @@
-//! Certificates on disk: written so that they are safe, and refused by the name of the file when they are not usable.
+//! Certificate files are written with safe permissions, and load errors name the file.
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
@@ -21,7 +21,7 @@ struct Files {
 }
 
 impl Files {
-    /// What a node has on its disk.
+    /// Writes a node's CA bundle, certificate and key.
     fn new(authority: &Authority, window: Window) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let at = |name: &str| folder.path().join("certs").join(name);
@@ -119,10 +119,10 @@ fn nothing_of_a_key_is_said_whatever_is_wrong_with_its_file() {
     assert!(said(secret).contains("no matching section found"));
 }
 
-/// How a text is saved.
+/// Encodes text as file contents.
 type Save<'a> = &'a dyn Fn(&str) -> Vec<u8>;
 
-/// As an editor on Windows, a form field, a variable or a secret store gives it back.
+/// Covers the changes made by Windows editors, form fields, environment variables and secret stores.
 #[test]
 fn certificates_and_keys_are_read_however_they_were_saved() {
     let files = Files::new(&authority(7), long());
@@ -147,7 +147,7 @@ fn certificates_and_keys_are_read_however_they_were_saved() {
     }
 }
 
-/// While an authority is replaced, both are believed: `cat old.pem new.pem`, where the first has no line break at its end.
+/// During a rotation, `cat old.pem new.pem` must work even if the first file lacks a trailing newline.
 #[test]
 fn every_authority_in_a_file_is_believed() {
     let (old, new) = (authority(7), authority(7));
@@ -163,7 +163,7 @@ fn every_authority_in_a_file_is_believed() {
     assert!(files.words().contains("copy the file again"), "{}", files.words());
 }
 
-/// What was issued by one that has ended is believed no more, however long it says that it is valid.
+/// Certificates from an expired CA are untrusted regardless of their own validity period.
 #[test]
 fn an_authority_that_has_ended_is_left_out_and_named_if_it_is_the_only_one() {
     let (old, new) = (authority(7), authority(7));
@@ -207,7 +207,7 @@ fn a_successor_speaks_for_the_same_cluster_and_believes_the_one_before_as_long_a
         let issued = by.issue(&subject(Role::Node), long()).unwrap();
         assert_eq!(fixture::with(&new, &issued).authorities().len(), 2);
     }
-    // Whichever comes first in the file, the key says which one it is.
+    // The key selects the CA, regardless of the order in the bundle.
     let turned = [old.certificate_pem(), new.certificate_pem()].concat();
     assert!(Authority::from_pem(&turned, &new.key_pem()).is_ok());
     let after_its_end = Clock::new(|| long().not_after + 1);
@@ -217,7 +217,7 @@ fn a_successor_speaks_for_the_same_cluster_and_believes_the_one_before_as_long_a
     assert!(Authority::succeed(&several, long(), &Clock::system()).is_err());
 }
 
-/// OpenSSL 3.0 and Python's cryptography read the first version of PKCS #8 only.
+/// OpenSSL 3.0 and Python's cryptography read only PKCS #8 v1.
 #[test]
 fn keys_are_written_as_other_programs_read_them() {
     let authority = authority(7);
@@ -274,7 +274,7 @@ fn an_authority_is_read_back_and_issues_further() {
     assert_eq!(mode(&key), 0o600);
     let read = Authority::read(&certificate, &key).unwrap();
     assert_eq!(read.cluster(), ClusterId(7));
-    // Issued by what was read, believed by those who know what was made.
+    // Certificates from the reloaded CA verify against the original.
     let issued = read.issue(&subject(Role::Admin), long()).unwrap();
     assert_eq!(fixture::with(&made, &issued).identity().to_string(), "admin alice");
     fs::set_permissions(&key, fs::Permissions::from_mode(0o644)).unwrap();

@@ -1,4 +1,4 @@
-//! A cluster's authority, endpoints with certificates of any role, and callers that keep to no rules.
+//! Test CAs, endpoints for each role, and raw QUIC peers that can violate the protocol.
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
@@ -22,7 +22,7 @@ pub(crate) fn now() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs()
 }
 
-/// From a year ago for two years.
+/// Valid from a year ago until a year from now.
 pub(crate) fn long() -> Window {
     Window { not_before: now() - 365 * DAY_S, not_after: now() + 365 * DAY_S }
 }
@@ -57,7 +57,7 @@ pub(crate) fn loopback() -> SocketAddr {
     "127.0.0.1:0".parse().unwrap()
 }
 
-/// Fails what is under test in good time instead of after the tests' patience.
+/// A deadline that fails a stuck operation before the test runner times out.
 pub(crate) fn soon() -> Instant {
     Instant::now() + Duration::from_secs(30)
 }
@@ -74,7 +74,7 @@ pub(crate) fn tool(authority: &Authority, role: Role) -> Endpoint {
     Endpoint::dialer(&credentials(authority, role), Settings::default()).unwrap()
 }
 
-/// Answers every ask with what was asked, on every connection, and keeps every connection open.
+/// Accepts all connections, keeps them open and echoes every request.
 pub(crate) fn echo(endpoint: &Endpoint) {
     let endpoint = endpoint.clone();
     tokio::spawn(async move {
@@ -92,13 +92,13 @@ pub(crate) async fn echo_on(connection: Connection) {
     }
 }
 
-/// A client's connection to a node, and the node's end of it.
+/// Returns the client and server sides of a new connection.
 pub(crate) async fn pair(node: &Endpoint, tool: &Endpoint) -> (Connection, Connection) {
     let (dialled, accepted) = tokio::join!(tool.dial(node.local_addr(), Plane::Client), node.accept());
     (dialled.unwrap(), accepted.unwrap().connection)
 }
 
-/// Waits until something is so; what was seen last is shown if it never is.
+/// Polls until the value equals `expected`. Panics with the last value on timeout.
 pub(crate) async fn eventually<T: PartialEq + std::fmt::Debug>(look: impl Fn() -> T, expected: T) {
     let give_up_at = soon();
     while look() != expected {
@@ -112,7 +112,7 @@ pub(crate) async fn assert_answers(connection: &Connection) {
     assert_eq!(connection.ask(asked.clone(), soon()).await, Ok(asked));
 }
 
-/// A certificate that says what it is told to, good for both sides of a connection.
+/// Issues a certificate with arbitrary URIs, valid for both client and server use.
 pub(crate) fn forged(authority: &Authority, uris: &[&str]) -> Issued {
     let (key, params) =
         (rcgen::KeyPair::generate().unwrap(), rcgen::CertificateParams::new(["dynamo".to_owned()]));
@@ -134,7 +134,7 @@ fn provider() -> Arc<rustls::crypto::CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
 }
 
-/// A bare QUIC connection to a node, with any certificate or none and any protocol.
+/// Opens a raw QUIC connection with an optional certificate and any ALPN identifier.
 pub(crate) async fn bare(
     authority: &Authority,
     issued: Option<&Issued>,
@@ -159,7 +159,7 @@ pub(crate) async fn bare(
     Ok((endpoint, connecting.await?))
 }
 
-/// A bare QUIC server that lets everybody in, with any certificate.
+/// A raw QUIC server that presents the given certificate and accepts every client.
 pub(crate) fn bare_server(issued: &Issued) -> quinn::Endpoint {
     let (chain, key) = chain_and_key(issued);
     let mut tls = rustls::ServerConfig::builder_with_provider(provider())

@@ -1,4 +1,4 @@
-//! Bytes that mean nothing: they cost their sender its connection, and nobody else anything.
+//! Malformed input closes the sender's connection and does not affect others.
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
@@ -31,7 +31,7 @@ async fn garbage_on_the_port_disturbs_nobody() {
     assert_eq!(node.counters().malformed_frames, 0);
 }
 
-/// What a node says to one who opens the streams as he should and then writes this on the quick one.
+/// Sets up valid streams and writes `bytes` on the quick one. Returns the node's close reason and counters.
 async fn reason_for(bytes: &[u8]) -> (String, dynamo_transport::Counters) {
     let authority = authority(1);
     let (node, tool) = (node(&authority), tool(&authority, Role::Client));

@@ -1,4 +1,4 @@
-//! Connections over time: new certificates, expiry, age, restarts, and the pool that dials again.
+//! Connection lifetime: certificate reloads, expiry, maximum age, restarts and pool reconnection.
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
@@ -45,7 +45,7 @@ async fn new_credentials_serve_new_connections_and_leave_the_old_ones() {
     assert_answers(&after).await;
 }
 
-/// Step by step, and whoever has not taken a step yet gets on with whoever has.
+/// At each step of the rotation, updated endpoints interoperate with those one step behind.
 #[tokio::test]
 async fn one_authority_follows_another_while_connections_come_and_go() {
     let old = authority(1);
@@ -168,8 +168,8 @@ async fn the_pool_dials_again_after_the_other_end_has_restarted() {
     assert_eq!(second.counters().accepted, 1);
 }
 
-/// A node was killed and was back within a second; an onlooker's connection stayed silent until its idle timeout, ten
-/// seconds, and the node seemed to be down all that time.
+/// Without a stateless reset, a node that restarts within a second appears down to existing connections for
+/// the whole 10 s idle timeout.
 #[test]
 fn a_node_that_was_killed_takes_back_the_connections_of_its_earlier_life() {
     let authority = authority(1);
@@ -178,7 +178,7 @@ fn a_node_that_was_killed_takes_back_the_connections_of_its_earlier_life() {
     let runtime =
         || tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
     let (first_life, second_life, users) = (runtime(), runtime(), runtime());
-    // Nothing but the other end's word can end this connection in time.
+    // With this idle timeout, only a reset can close the connection in time.
     let patient = Settings { idle_timeout: Duration::from_hours(1), ..Settings::default() };
     let bind = |addr| Endpoint::bind(addr, &same, patient.clone());
 
@@ -193,7 +193,7 @@ fn a_node_that_was_killed_takes_back_the_connections_of_its_earlier_life() {
         assert_answers(&connection).await;
         connection
     });
-    // Everything that ran in it stops where it is, and says nothing any more.
+    // Simulate a crash: all tasks stop without sending a close frame.
     first_life.shutdown_timeout(Duration::from_secs(30));
 
     let give_up_at = soon();
@@ -211,7 +211,7 @@ fn a_node_that_was_killed_takes_back_the_connections_of_its_earlier_life() {
     assert!(lost.to_string().ends_with("the peer restarted"), "{lost}");
 }
 
-/// A pool that soon gives up on a dial, and then pauses.
+/// A pool with a short handshake timeout and a fixed back-off.
 fn hasty(authority: &Authority, pause: Duration) -> Pool {
     let settings = Settings {
         handshake_timeout: Duration::from_millis(500),
@@ -229,7 +229,7 @@ async fn within_the_pause_after_a_failure_the_impatient_fail_at_once() {
     let addr = deaf.local_addr().unwrap();
     let error = pool.connection(addr, Plane::Client, soon()).await.unwrap_err();
     assert!(matches!(error, LinkError::Unreachable { .. }), "{error}");
-    // Half an hour of pause at least: longer than these are ready to wait.
+    // The back-off is at least 30 minutes, well past these deadlines.
     assert_eq!(pool.connection(addr, Plane::Client, soon()).await.unwrap_err(), error);
     assert_eq!(pool.ask(addr, Plane::Client, Bytes::new(), soon()).await, Err(error));
 }

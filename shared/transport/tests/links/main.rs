@@ -1,4 +1,4 @@
-//! Links between real endpoints on loopback. One program, so that it is linked once and its tests wait side by side.
+//! Tests with real endpoints on loopback. They share one binary, so they link once and run concurrently.
 
 mod admission;
 mod conversation;

@@ -1,4 +1,4 @@
-//! Paths that carry long datagrams, that do not, and that cease to.
+//! MTU discovery on paths with a standard, jumbo or shrinking MTU.
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
@@ -13,11 +13,11 @@ use tokio::net::UdpSocket;
 
 use crate::fixture::{authority, echo, loopback, node, soon, tool};
 
-/// The longest datagrams of ordinary Ethernet, and of jumbo frames.
+/// The maximum UDP payloads of standard Ethernet and of jumbo frames.
 const ETHERNET_BYTES: usize = 1_472;
 const JUMBO_BYTES: usize = 8_972;
 
-/// A connection through a relay that drops what is too long.
+/// A connection through a relay that drops oversized datagrams.
 struct Path {
     connection: Connection,
     widths: Arc<Widths>,
@@ -27,7 +27,7 @@ struct Path {
 #[derive(Default)]
 struct Widths {
     allowed_bytes: AtomicUsize,
-    /// How many datagrams were carried that are longer than 1,400 bytes, and longer than Ethernet's.
+    /// The numbers of forwarded datagrams above 1,400 bytes and above the Ethernet limit.
     full: AtomicUsize,
     long: AtomicUsize,
 }
@@ -57,7 +57,7 @@ impl Path {
         Self { connection: tool.dial(relay, Plane::Client).await.unwrap(), widths, ends: [node, tool] }
     }
 
-    /// Asks until the relay has counted a hundred such datagrams.
+    /// Sends requests until the counter reaches 100.
     async fn ask_until(&self, counted: &AtomicUsize) {
         let give_up_at = soon();
         while counted.load(Relaxed) < 100 {

@@ -1,4 +1,4 @@
-//! A certificate that was revoked opens nothing any more, and what it had open is closed.
+//! Revoking a certificate rejects its new connections and closes its open ones.
 
 #![allow(clippy::unwrap_used, reason = "a panic here is a finding")]
 
@@ -37,7 +37,7 @@ async fn whoever_shows_a_revoked_certificate_is_refused_in_words_and_cut_off_at_
     fixture::assert_answers(&kept).await;
     eventually(|| node.counters().refused_revoked, 4).await;
 
-    // Nobody dials a node either whose certificate was revoked.
+    // Clients also reject a node whose certificate is revoked.
     other.revoke(BTreeSet::from([node.serial()]));
     eventually(|| kept.is_open(), false).await;
     let wrong = other.dial(node.local_addr(), Plane::Look).await.unwrap_err();

@@ -7,23 +7,20 @@ use crate::tui::theme::Role;
 use crate::tui::widget::Skin;
 use crate::tui::widget::paint::{dot, put, width};
 
-/// Something that happened.
+/// An event marker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Mark {
-    /// In which column.
     pub column: usize,
-    /// One letter that says what.
+    /// Identifies the kind of event.
     pub letter: char,
-    /// What it means.
     pub role: Role,
 }
 
-/// A time.
+/// A time label.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Tick {
-    /// At which column it begins.
+    /// The column at which the label starts.
     pub column: usize,
-    /// What is written.
     pub label: String,
 }
 
@@ -33,7 +30,7 @@ pub(super) fn draw(buf: &mut Buffer, plan: &Layout, ticks: &[Tick], marks: &[Mar
     for tick in ticks {
         let Some(x) = plan.x(tick.column).filter(|x| *x >= free) else { continue };
         let end = x.saturating_add(width(&tick.label));
-        // Half a time would be a wrong one, and so would one with a letter in it.
+        // Skip a label that would be truncated or overwritten by a marker, since it could be misread.
         if end <= plan.axis.width && !places.iter().any(|place| (x..end).contains(place)) {
             free = put(buf, plan.axis, (x, 0), &tick.label, skin.style(Role::Dim)) + 1;
         }

@@ -1,25 +1,21 @@
 //! Maps latencies to rows. A bucket that spans several rows is split proportionally, to avoid aliasing.
 
-/// So many durations between two bounds.
+/// A histogram bucket.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Bucket {
-    /// Lower bound, microseconds.
     pub low_us: f64,
-    /// Upper bound, microseconds.
     pub high_us: f64,
-    /// How many.
     pub count: f64,
 }
 
-/// The shortest duration that has a place of its own, microseconds: a logarithm knows no zero.
+/// Latencies are clamped to this, because the logarithm of zero is undefined.
 const SHORTEST_US: f64 = 1.0;
 
-/// How much longer a row's durations may be than those of the row below, as powers of two; the first that
-/// shows all.
+/// Candidate row heights, in powers of two. The smallest that covers the range is used.
 const STEPS: [f64; 13] =
     [0.125, 1.0 / 6.0, 0.25, 1.0 / 3.0, 0.5, 2.0 / 3.0, 1.0, 2.0, 3.0, 4.0, 6.0, 8.0, 16.0];
 
-/// Rows of which each stands for durations some factor longer than the one below.
+/// Logarithmically spaced latency rows.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Rows {
     count: u16,
@@ -30,14 +26,14 @@ pub struct Rows {
 }
 
 impl Rows {
-    /// So many rows over durations from and to, microseconds; without any: from a millisecond on.
+    /// Divides a latency range into `count` rows. The default range starts at 1 ms.
     pub fn over(range_us: Option<(f64, f64)>, count: u16) -> Self {
         let (low_us, high_us) = range_us.unwrap_or((1_000.0, 16_000.0));
         let low = log(low_us);
         let high = log(high_us).max(low);
         let rows = f64::from(count.max(1));
         for step in STEPS {
-            // Bounds stand at whole steps, so that they stay where they are while the data moves.
+            // Align bounds to whole steps, so that they stay stable as the data changes.
             let floor = (low / step).floor() * step;
             if floor + rows * step >= high {
                 return Self { count, low: floor, step };
@@ -46,25 +42,23 @@ impl Rows {
         Self { count, low, step: (high - low) / rows }
     }
 
-    /// How many rows.
     pub fn count(&self) -> u16 {
         self.count
     }
 
-    /// From and to, microseconds, of a row counted from below.
+    /// The bounds in microseconds of a row, counted from the bottom.
     pub fn bounds(&self, row: u16) -> (f64, f64) {
         let low = self.low + f64::from(row) * self.step;
         (low.exp2(), (low + self.step).exp2())
     }
 
-    /// The row for this duration in microseconds, if one is drawn for it.
+    /// The row that contains a latency, if it is in range.
     pub fn row_of(&self, duration_us: f64) -> Option<u16> {
         let place = (log(duration_us) - self.low) / self.step;
         (0..self.count).find(|row| (f64::from(*row)..f64::from(*row) + 1.0).contains(&place))
     }
 
-    /// Counts for each row, from below. What is shorter or longer than all rows goes to the first or the
-    /// last.
+    /// Distributes buckets over the rows, bottom first. Out-of-range counts go to the nearest row.
     pub fn spread(&self, buckets: &[Bucket]) -> Vec<f64> {
         let mut counts = vec![0.0; usize::from(self.count)];
         for bucket in buckets.iter().filter(|bucket| bucket.count > 0.0) {

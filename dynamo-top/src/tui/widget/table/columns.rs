@@ -1,32 +1,28 @@
 //! Chooses which columns fit, and their widths.
 
-/// A column.
+/// A column definition. Widths are in terminal cells.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Column {
-    /// Its heading.
     pub title: &'static str,
-    /// Narrowest that makes sense, columns of the screen.
     pub width_min: u16,
-    /// Widest that makes sense.
     pub width_max: u16,
-    /// What is in it stands at its right end, as numbers do.
     pub is_right: bool,
     /// Higher values are dropped first; 0 stays longest.
     pub drop_order: u8,
 }
 
 impl Column {
-    /// A column of words that stays as long as anything.
+    /// A left-aligned text column, which is dropped last.
     pub const fn words(title: &'static str, width_min: u16, width_max: u16) -> Self {
         Self { title, width_min, width_max, is_right: false, drop_order: 0 }
     }
 
-    /// A column of numbers, of one width.
+    /// A right-aligned numeric column of fixed width.
     pub const fn numbers(title: &'static str, width: u16) -> Self {
         Self { title, width_min: width, width_max: width, is_right: true, drop_order: 1 }
     }
 
-    /// Sets the drop order: the greatest number goes first.
+    /// Sets the drop order. Higher values are dropped first.
     #[must_use]
     pub const fn drop_order(mut self, turn: u8) -> Self {
         self.drop_order = turn;
@@ -34,18 +30,16 @@ impl Column {
     }
 }
 
-/// A column that is shown.
+/// The placement of a visible column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct ColumnLayout {
-    /// Its index.
+    /// The index of its definition.
     pub column: usize,
-    /// Where it begins.
     pub x: u16,
-    /// How wide it is.
     pub width: u16,
 }
 
-/// What fits into `width`, with a blank between any two.
+/// Lays out the columns that fit in `width`, separated by one space.
 pub(super) fn lay(columns: &[Column], width: u16) -> Vec<ColumnLayout> {
     let mut kept: Vec<usize> = (0..columns.len()).collect();
     let least = |kept: &[usize]| -> usize {
@@ -54,7 +48,7 @@ pub(super) fn lay(columns: &[Column], width: u16) -> Vec<ColumnLayout> {
     };
     while least(&kept) > usize::from(width) && kept.len() > 1 {
         let turn = |index: &usize| columns.get(*index).map(|column| column.drop_order);
-        // Of those whose turn it is, the last goes first.
+        // On a tie, drop the rightmost column.
         let Some(place) = (0..kept.len()).max_by_key(|place| (kept.get(*place).and_then(turn), *place))
         else {
             break;

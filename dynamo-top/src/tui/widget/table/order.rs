@@ -4,17 +4,15 @@ use std::cmp::Ordering;
 
 use super::{Cell, Content};
 
-/// By which column, and which way.
+/// A sort column and direction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Sort {
-    /// Index of the column.
     pub column: usize,
-    /// The greatest first.
     pub descends: bool,
 }
 
 impl Sort {
-    /// By this column: the other way if it is sorted by it already, else the greatest first.
+    /// Sorts by `column` in descending order, or reverses the order if already sorted by it.
     #[must_use]
     pub fn by(self, column: usize) -> Self {
         if self.column == column {
@@ -24,7 +22,7 @@ impl Sort {
     }
 }
 
-/// The indexes of the rows, in order; rows that are the same stay as they were.
+/// The row indexes in sorted order. The sort is stable.
 pub fn order(rows: &[Vec<Cell>], sort: Sort) -> Vec<usize> {
     let mut order: Vec<usize> = (0..rows.len()).collect();
     let cell = |index: &usize| rows.get(*index).and_then(|row| row.get(sort.column));
@@ -50,7 +48,7 @@ fn words(cell: Option<&Cell>) -> &str {
     }
 }
 
-/// `node-10` comes behind `node-9`: digits are compared as the number they write.
+/// Compares runs of digits numerically, so that `node-10` follows `node-9`.
 pub fn natural(one: &str, other: &str) -> Ordering {
     let (mut one, mut other) = (one, other);
     loop {
@@ -58,7 +56,7 @@ pub fn natural(one: &str, other: &str) -> Ordering {
         let (Some(a), Some(b)) = (a, b) else { return a.cmp(&b) };
         let ordering = if a.is_ascii_digit() && b.is_ascii_digit() {
             let (left, right) = (digits(&mut one), digits(&mut other));
-            // Without leading zeros the longer number is the greater.
+            // Without leading zeros, the longer number is larger.
             left.len().cmp(&right.len()).then_with(|| left.cmp(right))
         } else {
             one = one.strip_prefix(a).unwrap_or_default();
@@ -71,7 +69,7 @@ pub fn natural(one: &str, other: &str) -> Ordering {
     }
 }
 
-/// Takes the digits off the front, and gives them without leading zeros.
+/// Consumes the leading digits and returns them without leading zeros.
 fn digits<'a>(text: &mut &'a str) -> &'a str {
     let end = text.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(text.len());
     let (number, rest) = text.split_at(end);
