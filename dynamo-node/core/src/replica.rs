@@ -18,7 +18,7 @@ use crate::row::Row;
 use crate::store::{Found, HintBody, OpKind, Outcome, Query, StoreFailure};
 use crate::view::View;
 
-/// Takes a record in, as an owner or for an absent one.
+/// Stores a replicated record, as an owner or as a hint.
 pub(crate) fn take(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Replicate) {
     let Replicate { op, row, epoch, record, stands_in_for, durability, refills, stamped } = asked;
     let is_holder = view.is_holder(&row, cx.me.node);
@@ -34,7 +34,7 @@ pub(crate) fn take(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Re
             let what = "accepts no hints for this partition until it learns its tombstone collection epoch";
             return cx.send(from, Body::NotStored { op, reason: format!("{} {what}", cx.me.name) });
         }
-        // Whoever owns the row takes the record as an owner, whatever the sender believed.
+        // An owner stores the record as its own, even if it was addressed as a fallback.
         Some(owner) if !is_holder => {
             cx.counters.hints_kept += 1;
             OpKind::Keep { owner, body: HintBody::Full(record), stamped }
@@ -52,7 +52,7 @@ pub(crate) fn take(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Re
     cx.lane(view.lane(row, durability, kind), pending);
 }
 
-/// Takes a record in as its coordinator stored it, as an owner.
+/// Stores a pre-encoded record, as an owner.
 pub(crate) fn take_encoded(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: ReplicateEncoded) {
     let ReplicateEncoded { op, row, epoch, encoded, durability, stamped } = asked;
     if let Some(refusal) = refusal(cx, view, op, &row, epoch, view.is_holder(&row, cx.me.node)) {
@@ -68,7 +68,8 @@ pub(crate) fn take_encoded(cx: &mut Context<'_>, view: View<'_>, from: NodeId, a
     cx.lane(view.lane(row, durability, OpKind::MergeEncoded { encoded, stamped }), pending);
 }
 
-/// Why a record is not taken, whatever is in it. `has_place`: this node holds the row, or is to keep it for another.
+/// The rejection of a write, for reasons other than its content. `has_place`: this node is an owner or a
+/// fallback.
 fn refusal(
     cx: &mut Context<'_>,
     view: View<'_>,
@@ -78,10 +79,12 @@ fn refusal(
     has_place: bool,
 ) -> Option<Body> {
     if view.is_retired(row) {
-        // Its sender has not heard yet that the bucket was deleted. It will, by this very answer, and then asks no more.
+        // The sender does not know that the bucket was deleted. This response reveals the newer metadata,
+        // which ends its retries.
         return Some(Body::Misplaced { op });
     }
-    // Rule P14: an older phase is refused. Of a newer one this node will hear; as a holder it may serve it meanwhile.
+    // Reject an older placement (rule P14). An owner or fallback may serve a newer one before it has learnt
+    // of it.
     let ours = view.placed(row).epoch;
     let is_stale = epoch < ours && !cx.config.flaws.skips_fence;
     if is_stale || (epoch > ours && !has_place) {
@@ -95,7 +98,7 @@ fn refusal(
         .then(|| Body::NotStored { op, reason: format!("{} is not a replica of this key", cx.me.name) })
 }
 
-/// What another node's get asks.
+/// A coordinator's read request.
 pub(crate) struct Asked {
     pub(crate) op: OpId,
     pub(crate) row: Row,
@@ -105,7 +108,7 @@ pub(crate) struct Asked {
     pub(crate) wants_digest: bool,
 }
 
-/// Looks up what is held of a row, for another node's get. An older phase than this node's is refused (rule P14).
+/// Reads a row for a coordinator. An older placement version is rejected (rule P14).
 pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: Asked) {
     let Asked { op, row, epoch, known, is_poll, wants_digest } = asked;
     if view.is_retired(&row) {
@@ -113,7 +116,7 @@ pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: As
     }
     let placed = view.placed(&row);
     let is_stale = epoch < placed.epoch && !cx.config.flaws.skips_fence;
-    // It is asked as a reader and does not know it yet: it will in a moment.
+    // This node is a reader in a placement that it has yet to learn of.
     let is_early = epoch > placed.epoch && !placed.readers().contains(&cx.me.node);
     if is_stale || is_early {
         cx.counters.misplaced_requests += 1;
@@ -129,7 +132,7 @@ pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: As
     cx.query(query, Pending::Replica(step));
 }
 
-/// The store has read or applied.
+/// Handles a completed store operation.
 pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, step: &ReplicaStep, outcome: Outcome) {
     match (step, outcome) {
         (ReplicaStep::Read { to, op, row, known, standing, wants_digest, .. }, Outcome::Query(found)) => {
@@ -150,7 +153,8 @@ pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, step: &ReplicaStep, 
                 Found::Held { record: None, stamped, .. } => (Held::Nothing, stamped),
                 _ => return,
             };
-            // It is worth what it was worth all the while: the store may have lost something since it was asked.
+            // Report the worse of the states before and after the read: the store may have lost data in
+            // between.
             let standing = view.standing(row).max(*standing);
             cx.send(*to, Body::Holding { op: *op, held, standing, stamped, disk_us: cx.disk_us });
         }
@@ -162,14 +166,14 @@ pub(crate) fn applied(cx: &mut Context<'_>, view: View<'_>, step: &ReplicaStep, 
     }
 }
 
-/// The store has synced: now it may be said.
+/// Acknowledges a write once it is durable.
 pub(crate) fn synced(cx: &mut Context<'_>, step: &ReplicaStep, durability: Durability) {
     if let &ReplicaStep::Store { to, op, stands_in_for, outranked_by, .. } = step {
         cx.send(to, Body::Stored { op, stands_in_for, durability, outranked_by, disk_us: cx.disk_us });
     }
 }
 
-/// The store has failed: that is said too.
+/// Reports a store failure to the coordinator.
 pub(crate) fn failed(cx: &mut Context<'_>, step: &ReplicaStep, failure: &StoreFailure) {
     match *step {
         ReplicaStep::Store { to, op, ref row, .. } => {
@@ -178,13 +182,13 @@ pub(crate) fn failed(cx: &mut Context<'_>, step: &ReplicaStep, failure: &StoreFa
                 return cx.send(to, Body::Outdated { op, raised });
             }
             if matches!(failure, StoreFailure::Damaged(_)) {
-                // Until it is refilled it takes nothing in, however often it is sent.
+                // The row rejects every write until it is repaired.
                 cx.damaged.push(row.clone());
             }
             cx.send(to, Body::NotStored { op, reason: failure.to_string() });
         }
         ReplicaStep::Read { to, op, standing, .. } => {
-            // Without a record the stamp says nothing.
+            // The epoch is meaningless without a record.
             cx.send(
                 to,
                 Body::Holding { op, held: Held::Unreadable, standing, stamped: 0, disk_us: cx.disk_us },

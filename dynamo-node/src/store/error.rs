@@ -11,7 +11,6 @@ pub enum OpenError {
     /// Another process has it open.
     #[error("{} is in use by process {pid}: stop that process, or use another data directory", dir.display())]
     InUse {
-        /// The directory.
         dir: PathBuf,
         /// The process id from the lock file.
         pid: String,
@@ -22,7 +21,6 @@ pub enum OpenError {
         dir.display()
     )]
     NotAStore {
-        /// The directory.
         dir: PathBuf,
     },
     /// The directory holds a database but no `FORMAT` file.
@@ -32,9 +30,8 @@ pub enum OpenError {
         dir.display()
     )]
     NoFormat {
-        /// The directory.
         dir: PathBuf,
-        /// What FORMAT should say.
+        /// The expected contents of `FORMAT`.
         lines: String,
     },
     /// This release does not support the store's format.
@@ -45,7 +42,6 @@ pub enum OpenError {
         dir.display()
     )]
     OtherFormat {
-        /// The directory.
         dir: PathBuf,
         /// What its FORMAT file says.
         found: String,
@@ -62,7 +58,6 @@ pub enum OpenError {
         dir.display()
     )]
     Foreign {
-        /// The directory.
         dir: PathBuf,
         /// `cluster` or `node`.
         what: &'static str,
@@ -79,7 +74,6 @@ pub enum OpenError {
         dir.display()
     )]
     Unreadable {
-        /// The directory.
         dir: PathBuf,
         /// The storage engine's error.
         reason: String,
@@ -89,7 +83,6 @@ pub enum OpenError {
     Io {
         /// The file or directory.
         path: PathBuf,
-        /// The cause.
         source: io::Error,
     },
 }

@@ -63,7 +63,6 @@ use write::staged::Job;
 /// An open store and its recovered state.
 #[derive(Debug)]
 pub struct Opened {
-    /// The store.
     pub store: Store,
     /// The recovered state, with the new incarnation already on disk.
     pub durable: Durable,
@@ -159,7 +158,7 @@ impl Store {
         format::layout::Space::ALL.iter().map(|&space| self.state.engine.level0_tables(space) as u64).sum()
     }
 
-    /// How many small batches were synced since the start, and in how many microseconds in all.
+    /// The number of small batches synced since the start, and their total duration in microseconds.
     pub fn syncs(&self) -> (u64, u64) {
         (self.state.counters.syncs.load(Relaxed), self.state.counters.syncs_us.load(Relaxed))
     }

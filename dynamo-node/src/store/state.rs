@@ -85,7 +85,7 @@ impl StoreState {
         self.check_with(Engine::missing_journal)
     }
 
-    /// The same for everything that was written before.
+    /// Like [`Self::check_journal`], for all earlier journals and tables too.
     pub(super) fn check_files(&self) -> bool {
         self.check_with(Engine::missing_file)
     }

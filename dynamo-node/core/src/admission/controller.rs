@@ -12,7 +12,7 @@ const WINDOW_MS: u64 = 250;
 
 const INCREASE_PERCENT: u8 = 5;
 
-/// The least share of work that does not restore redundancy.
+/// The minimum share of work that does not restore redundancy.
 const MAINTENANCE_PERCENT: u8 = 5;
 
 /// How long the objective is ignored after a read has failed for lack of up-to-date replicas.
@@ -44,7 +44,7 @@ pub(super) struct Controller {
     pub(super) settings: BackgroundSettings,
     /// This node's own minimum, from its configuration file.
     pub(super) node_min_percent: u8,
-    /// What latency allows, before the minimum and maximum are applied.
+    /// The share that latency allows, before the minimum and maximum are applied.
     allowed_percent: u8,
     window: Latencies,
     window_began: Instant,

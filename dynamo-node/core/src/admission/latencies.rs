@@ -1,13 +1,13 @@
 //! A histogram of the request latencies of one window.
 
-/// How many buckets a doubling is cut into: a bucket is 4 % wide.
+/// Buckets per power of two, which makes a bucket about 4% wide.
 const PARTS: u64 = 16;
 const PARTS_BITS: u32 = PARTS.trailing_zeros();
 
-/// Times up to some 15 minutes are told apart.
+/// Enough for latencies of up to about 15 minutes.
 const BUCKETS: usize = 448;
 
-/// Counts by time taken, in buckets that grow with it.
+/// A histogram with logarithmic buckets.
 #[derive(Debug)]
 pub(super) struct Latencies {
     counts: Box<[u32; BUCKETS]>,
@@ -21,7 +21,6 @@ impl Default for Latencies {
 }
 
 impl Latencies {
-    /// One more, in microseconds.
     pub(super) fn add(&mut self, us: u64) {
         let at = bucket_of(us).min(BUCKETS - 1);
         if let Some(count) = self.counts.get_mut(at) {
@@ -52,7 +51,7 @@ fn bucket_of(us: u64) -> usize {
     usize::try_from(u64::from(doublings) * PARTS + part).unwrap_or(usize::MAX)
 }
 
-/// The shortest time in a bucket.
+/// The lower bound of a bucket, in microseconds.
 fn first_of(bucket: usize) -> u64 {
     let bucket = bucket as u64;
     let doublings = (bucket / PARTS).saturating_sub(1);

@@ -19,7 +19,7 @@ use crate::time::Instant;
 use controller::Controller;
 pub(crate) use controller::{Limit, Throttle};
 
-/// Records in a page for each percent of the share, and in the shortest page.
+/// Page size in records: per percent of the share, and the minimum.
 const PAGE_RECORDS_PER_PERCENT: usize = 4;
 const PAGE_RECORDS_MIN: usize = 8;
 
@@ -80,7 +80,8 @@ impl Admission {
         self.controller.throttle(self.restoring_until.is_some())
     }
 
-    /// How many of the wanted records a page may have. Requests wait behind a whole page, here and at its receiver.
+    /// Caps a page's record count by the current share. Requests queue behind a whole page, here and at its
+    /// receiver.
     pub(crate) fn page_records(&self, wanted: usize) -> usize {
         match self.controller.throttle(true).percent {
             100 => wanted,
@@ -93,7 +94,8 @@ impl Admission {
         self.controller.record(latency_us);
     }
 
-    /// A read has failed because an owner has not caught up. Slow answers are better than none.
+    /// Briefly lifts the throttle after a read failed because an owner has not caught up. Slow responses are
+    /// better than none.
     pub(crate) fn hurry(&mut self, now: Instant) {
         self.controller.suspend(now);
     }
@@ -106,7 +108,7 @@ impl Admission {
         self.waiting.push_back(Waiting { ticket, query, priority, since: now });
     }
 
-    /// The store has completed an operation.
+    /// Accounts for a completed store operation, if it is the admitted read.
     pub(crate) fn ended(&mut self, now: Instant, ticket: Ticket) {
         if let Some((_, began)) = self.running.take_if(|(running, _)| *running == ticket) {
             self.spend(began, now.0.saturating_sub(began.0));

@@ -4,7 +4,7 @@ use crate::ids::Ids;
 const FAST: Option<u64> = Some(5_000);
 const SLOW: Option<u64> = Some(80_000);
 
-/// Jobs that always want another page, beside requests of a given latency.
+/// Runs jobs that always want another page, alongside requests of a given latency.
 struct Bench {
     admission: Admission,
     ids: Ids,
@@ -22,7 +22,7 @@ impl Bench {
         }
     }
 
-    /// Returns the records a second of each job, after the share has settled.
+    /// Returns each job's records per second, after the share has settled.
     fn rates(&mut self, latency_us: Option<u64>) -> Vec<usize> {
         self.run(6_000, latency_us);
         self.run(1_000, latency_us)

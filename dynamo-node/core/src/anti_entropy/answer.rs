@@ -11,9 +11,10 @@ use crate::pending::{About, ExchangeStep, Pending};
 use crate::store::{Found, Query, Span};
 use crate::view::View;
 
-/// Takes a question to the store; gives back what is none.
+/// Turns a peer's request into a store query. Returns the message if it is not a request.
 ///
-/// What lies here of a partition that is being filled, or given up, is no evidence of what there is.
+/// A partition that is being transferred in or deleted is reported as absent, since its local copy is
+/// incomplete.
 pub(super) fn ask(
     cx: &mut Context<'_>,
     view: View<'_>,
@@ -62,7 +63,7 @@ pub(super) fn ask(
     None
 }
 
-/// Sends what was found.
+/// Sends the result of the store query to the peer.
 pub(super) fn found(cx: &mut Context<'_>, view: View<'_>, to: NodeId, op: OpId, about: About, found: Found) {
     let answer = match (about, found) {
         (About::Roots { theirs, lacks_data, absent }, Found::Roots(ours)) => {
@@ -99,7 +100,8 @@ pub(super) fn found(cx: &mut Context<'_>, view: View<'_>, to: NodeId, op: OpId, 
     cx.send(to, Body::Compare(answer));
 }
 
-/// Where the sums differ. Where nothing lies here there is nothing that the other could lack.
+/// The indices of the sums that differ. Locally empty spans are skipped, since they have nothing for the peer
+/// to pull.
 fn apart(theirs: &[u128], ours: &[u128]) -> Vec<u16> {
     let places = (0_u16..).zip(theirs.iter().zip(ours));
     places.filter(|(_, (theirs, ours))| theirs != ours && **ours != 0).map(|(place, _)| place).collect()

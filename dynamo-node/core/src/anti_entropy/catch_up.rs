@@ -1,4 +1,4 @@
-//! Which partitions a node compares with which owner after a start (rule P7).
+//! Schedules the exchanges by which a node catches up after a start (rule P7).
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use crate::context::Context;
 use crate::view::View;
 
 impl AntiEntropy {
-    /// Begins comparisons with the peers that are up: one with each, or several in a rebuild.
+    /// Starts exchanges with the peers that are up: one per peer, or several during a rebuild.
     pub(super) fn catch_up(&mut self, cx: &mut Context<'_>, view: View<'_>, peers: &[NodeId]) {
         let caught_up = &view.members.caught_up;
         let is_behind = caught_up.is_waiting() || caught_up.voting.lacks_votes();
@@ -21,7 +21,7 @@ impl AntiEntropy {
         }
         let slots = if caught_up.lacks_data() { cx.config.fills_at_once.max(1) } else { 1 };
         let (all, mut peers) = (peers, peers.to_vec());
-        // Peers take turns, which spreads the sources.
+        // Round-robin over the peers, to spread the load.
         for slot in 0..slots.div_ceil(peers.len().max(1)) {
             peers.retain(|&peer| {
                 let has_slot = slot == 0 || self.streaming.contains(&peer);
@@ -35,7 +35,7 @@ impl AntiEntropy {
         self.exchanges.values().filter(|exchange| exchange.purpose == Purpose::CatchUp)
     }
 
-    /// Begins one of so many comparisons that may run at once. False if nothing is left for this peer.
+    /// Starts one of up to `slots` concurrent exchanges. Returns false if no partition is left for this peer.
     fn catch_up_with(
         &mut self,
         cx: &mut Context<'_>,
@@ -51,12 +51,13 @@ impl AntiEntropy {
         if wanting().next().is_none() {
             return false;
         }
-        // Two peers would send the same records side by side. After one of them, the other's root is mostly equal.
+        // Use one peer per partition at a time, or both would send the same records. The second peer's root
+        // then usually matches.
         let reserves = |exchange: &&Exchange| exchange.peer == peer || !self.stalled.contains(&exchange.peer);
         let mut taken: BTreeSet<PartitionId> =
             self.catching_up().filter(reserves).flat_map(Exchange::left).collect();
         if is_far {
-            // What a near owner can send need not cross the distance.
+            // Skip partitions that a near owner can send.
             let is_near = |other: &NodeId| !view.members.is_far(*other) && !self.stalled.contains(other);
             taken.extend(peers.iter().copied().filter(is_near).flat_map(wanting_of));
         }

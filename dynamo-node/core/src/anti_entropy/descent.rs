@@ -4,7 +4,7 @@
 
 use crate::store::Span;
 
-/// The most spans in one question that a peer answers.
+/// The maximum number of spans in one request.
 pub(super) const SPANS_MAX: usize = 256;
 
 /// How many spans one step takes.
@@ -15,14 +15,14 @@ pub(super) struct Width {
 }
 
 impl Width {
-    /// 256 sums fill some 5 KiB.
+    /// 256 sums take about 5 KiB.
     pub(super) const NEAR: Self = Self { opened: 16, listed: 64 };
 
     /// Round trips to a distant peer cost more than longer messages.
     pub(super) const FAR: Self = Self { opened: 64, listed: SPANS_MAX };
 }
 
-/// What is still ahead.
+/// The spans that remain to be visited.
 #[derive(Debug, Default)]
 pub(super) struct Descent {
     /// Spans whose children are to be compared.
@@ -34,26 +34,24 @@ pub(super) struct Descent {
     streams: bool,
 }
 
-/// The next step.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Way {
-    /// To compare the children of these spans.
+    /// Compare the children of these spans.
     Open(Vec<Span>),
-    /// To compare the rows of these spans.
+    /// Compare the rows of these spans.
     List(Vec<Span>),
-    /// There is none.
     Done,
 }
 
 impl Descent {
-    /// Begins with a span that differs. `own`: what lies under it here.
+    /// Starts at a span that differs. `own` is its local sum.
     pub(super) fn from(span: Span, own: u128, width: Width, streams: bool) -> Self {
         let mut descent = Self { width, streams, ..Self::default() };
         descent.push(span, own);
         descent
     }
 
-    /// Takes out the next step. Its spans are in ring order.
+    /// Removes and returns the next step. Its spans are in ring order.
     pub(super) fn step(&mut self) -> Way {
         if self.to_list.len() < self.width.listed && !self.to_open.is_empty() {
             Way::Open(take_first(&mut self.to_open, self.width.opened))
@@ -64,7 +62,8 @@ impl Descent {
         }
     }
 
-    /// Some of the children of spans that were opened differ. `own`: what lies under each of them here; `places`: which of them.
+    /// Queues the differing children of expanded spans, given the local sums of all children and the indices
+    /// of those that differ.
     pub(super) fn apart(&mut self, under: &[Span], own: &[u128], places: &[u16]) {
         let mut places: Vec<u16> = places.to_vec();
         places.sort_unstable();
@@ -83,7 +82,7 @@ impl Descent {
         }
     }
 
-    /// Where nothing lies here, everything there is wanted: there is no sum to compare.
+    /// Queues a span. A locally empty one is listed without descending, since all its rows are missing.
     fn push(&mut self, span: Span, own: u128) {
         if span.is_leaf() || own == 0 { &mut self.to_list } else { &mut self.to_open }.push(span);
     }
@@ -95,22 +94,21 @@ fn take_first(spans: &mut Vec<Span>, most: usize) -> Vec<Span> {
     spans.drain(..most.min(spans.len())).collect()
 }
 
-/// A child of a span that was opened.
+/// A child of an expanded span.
 struct Child {
     span: Span,
     own: u128,
     differs: bool,
 }
 
-/// Whether reading all of them is cheaper than going further down. A few missed writes make every large span differ, so it also takes an
-/// empty one, or leaves.
+/// Whether reading all children is cheaper than descending. A few missed writes make every large span differ,
+/// so a differing child must also be empty or a leaf.
 fn are_mostly_missing(children: &[Child]) -> bool {
     let differing = || children.iter().filter(|child| child.differs);
     let equal = children.iter().filter(|child| !child.differs && child.own != 0).count();
     differing().count() > 3 * equal && differing().any(|child| child.own == 0 || child.span.is_leaf())
 }
 
-/// The children of several spans, one after another.
 pub(super) fn children(under: &[Span]) -> impl Iterator<Item = Span> + '_ {
     under.iter().flat_map(|span| span.children())
 }
@@ -125,7 +123,7 @@ mod tests {
 
     const WHOLE: Span = Span { first: 4_096, leaves: 4_096 };
 
-    /// Walks down between two trees that are given by their leaves; the most that was ever ahead.
+    /// Descends two trees, given by their leaves. Returns the peak number of queued spans.
     fn walk(own: &[u128], theirs: &[u128], listed: &mut BTreeSet<u32>) -> usize {
         let sum = |leaves: &[u128], span: Span| -> u128 {
             let from = (span.first - WHOLE.first) as usize;
@@ -156,7 +154,7 @@ mod tests {
     }
 
     proptest! {
-        /// Every leaf that differs is come to; and none that is equal, unless nothing lies near it here.
+        /// No local span is empty here, so equal leaves are never listed.
         #[test]
         fn the_way_down_leads_to_exactly_what_differs(
             apart in proptest::collection::btree_set(0_usize..4_096, 1..400),

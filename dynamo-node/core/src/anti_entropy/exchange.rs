@@ -26,96 +26,95 @@ use crate::view::View;
 
 use stream::PageState;
 
-/// What is awaited.
+/// What an exchange is waiting for.
 #[derive(Debug)]
 enum ExchangeState {
-    /// Our own roots, then which of them differ at the peer.
+    /// The local roots, then the peer's list of those that differ.
     Roots { partitions: Vec<PartitionId> },
-    /// Our own sums of what lies under these spans, then which of them are apart at the peer.
+    /// The local sums of these spans' children, then the peer's list of those that differ.
     Sums { under: Vec<Span>, own: Vec<u128> },
-    /// Which rows of some spans the peer has, then which of them we lack.
+    /// The peer's listing of some spans, then the local check for missing rows.
     Rows,
-    /// The records that we lack, which may not be asked for yet: transfers have a limit.
+    /// Permission to fetch the missing records, since transfers are rate-limited.
     Held { wanted: Vec<Row> },
-    /// The records that we lack: those that were asked for and have not come, and how many are still to be synced.
+    /// The `wanted` records to arrive, and the `unsynced` ones to become durable.
     Records { wanted: Vec<Row>, unsynced: usize },
-    /// A streamed page of at most so many bytes.
+    /// A streamed page of at most `bytes`.
     Page { state: PageState, bytes: usize },
-    /// Nothing more.
     Over,
 }
 
-/// One comparison.
 #[derive(Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Exchange {
     pub(super) peer: NodeId,
     pub(super) purpose: Purpose,
     want: Option<Want>,
-    /// Only rows of this bucket are taken in.
+    /// If set, only rows of this bucket are pulled.
     bucket: Option<BucketId>,
-    /// Names this comparison, so that what the store does for an earlier one is not counted for it.
+    /// Tags store operations, so that completions for an earlier exchange are ignored.
     pub(super) id: OpId,
-    /// The question that is open at the peer.
+    /// The outstanding request to the peer.
     pub(super) op: OpId,
     stage: ExchangeState,
-    /// This node's roots when they were read, and where its partitions stood.
+    /// The local root and purge epoch of each partition, as read at the start.
     own: BTreeMap<PartitionId, (u128, u64)>,
     /// Partitions that differ; the first is being compared.
     differing: VecDeque<PartitionId>,
-    /// Those that differed, the ended ones among them.
+    /// All partitions that differed, including completed ones.
     pub(super) differed: Vec<PartitionId>,
-    /// The way down the tree of the one that is being compared.
+    /// The tree traversal of the current partition.
     descent: Descent,
-    /// The spans whose rows are being compared, and after which row to go on.
+    /// The spans whose rows are being compared, and the row to resume after.
     listed: Vec<Span>,
     after: Option<Row>,
     /// Whether their records are streamed, rather than listed and fetched.
     pub(super) streams: bool,
-    /// Whether any of their rows from there on may be here.
+    /// Whether the rest of those spans may have local rows.
     may_hold_rows: bool,
-    /// Partitions of which what was found is no evidence: this node's own copy was set aside meanwhile, or the peer's is not whole.
+    /// Partitions whose result does not count: the local copy was quarantined meanwhile, or the peer's is
+    /// incomplete.
     void: BTreeSet<PartitionId>,
     /// Partitions in which the peer listed records that it did not send.
     gaps: BTreeSet<PartitionId>,
-    /// Whether the peer lacks data itself: having everything that it has then proves nothing.
+    /// Whether the peer has lost data, in which case matching it proves nothing.
     peer_lacks_data: bool,
     /// False once the peer has reported missing data, even if a rebuild accepts that.
     is_peer_intact: bool,
     peer_version: u64,
     course: Course,
-    /// The memory of the pages that were completed since it was last asked.
+    /// The memory of completed pages, until the flow-control window accounts for it.
     pub(super) completed_bytes: usize,
     begun: Instant,
-    /// When anything last moved.
+    /// The time of the last progress.
     moved: Instant,
     pub(super) timeouts: Timeouts,
 }
 
-/// For how long one answer is awaited, in milliseconds.
+/// Response timeouts.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Timeouts {
-    /// Any other than records.
+    /// For responses without records.
     pub(super) answer_ms: u64,
-    /// Records, which may be large.
+    /// For responses with records, which may be large.
     pub(super) records_ms: u64,
-    /// How often that was doubled.
+    /// How many times backoff has doubled `records_ms`.
     pub(super) doublings: u32,
 }
 
-/// What a comparison is to be.
+/// The parameters of an exchange.
 #[derive(Debug, Clone)]
 pub(super) struct Plan {
     pub(super) peer: NodeId,
     pub(super) purpose: Purpose,
     pub(super) partitions: Vec<PartitionId>,
-    /// The one partition that it is about, if another module wants it.
+    /// Set if another module requested the exchange, which then covers one partition.
     pub(super) want: Option<Want>,
     pub(super) bucket: Option<BucketId>,
 }
 
 impl Exchange {
-    /// Begins with the roots of some partitions.
+    /// Starts by reading the local roots.
     pub(super) fn begin(cx: &mut Context<'_>, view: View<'_>, plan: Plan, timeouts: Timeouts) -> Self {
         let Plan { peer, purpose, partitions, want, bucket } = plan;
         let arcs = partitions.iter().map(|&partition| (partition, view.arc(partition))).collect();
@@ -150,27 +149,26 @@ impl Exchange {
         }
     }
 
-    /// What it was wanted for, if another module wanted it.
+    /// The request, if another module asked for this exchange.
     pub(super) fn want(&self) -> Option<Want> {
         self.want
     }
 
-    /// Whether it took in rows of one bucket only.
+    /// Whether the exchange is limited to one bucket.
     pub(super) fn is_partial(&self) -> bool {
         self.bucket.is_some()
     }
 
-    /// What was taken in since it was last asked.
+    /// Returns the progress since the last call.
     pub(super) fn take_course(&mut self) -> Course {
         std::mem::take(&mut self.course)
     }
 
-    /// Whether everything was compared.
     pub(super) fn is_over(&self) -> bool {
         matches!(self.stage, ExchangeState::Over)
     }
 
-    /// The partitions that it is not done with.
+    /// The partitions that are not yet complete.
     pub(super) fn left(&self) -> Vec<PartitionId> {
         match &self.stage {
             ExchangeState::Roots { partitions } => partitions.clone(),
@@ -178,7 +176,7 @@ impl Exchange {
         }
     }
 
-    /// The partition whose records it may be taking in, or is about to.
+    /// The partition whose records are being pulled, or are about to be.
     pub(super) fn current(&self) -> Option<PartitionId> {
         match &self.stage {
             ExchangeState::Roots { partitions } if partitions.len() == 1 => partitions.first().copied(),
@@ -186,8 +184,8 @@ impl Exchange {
         }
     }
 
-    /// Gives up the last waiting partition that is not `busy`, as the plan of another exchange. Only streamed pages
-    /// are bounded in bytes, so only exchanges that stream run side by side.
+    /// Removes the last queued partition that is not `busy`, and returns a plan for it. Only streamed pages
+    /// are bounded in bytes, so only streaming exchanges run in parallel.
     pub(super) fn split_off(&mut self, busy: &BTreeSet<PartitionId>) -> Option<Plan> {
         let place = self.differing.iter().rposition(|partition| !busy.contains(partition));
         let partition = self.differing.remove(place.filter(|&place| place > 0 && self.streams)?)?;
@@ -196,7 +194,7 @@ impl Exchange {
         Some(Plan { peer, purpose, partitions: vec![partition], want: None, bucket })
     }
 
-    /// How an onlooker sees it.
+    /// The exchange as shown in status reports.
     pub(super) fn show(&self, now: Instant) -> Comparison {
         Comparison {
             peer: self.peer,
@@ -206,12 +204,13 @@ impl Exchange {
         }
     }
 
-    /// This node's copy of a partition is set aside: what was found of it is no evidence any more.
+    /// Invalidates the result for a partition whose local copy is being quarantined.
     pub(super) fn forget(&mut self, partition: PartitionId) {
         self.void.insert(partition);
     }
 
-    /// What a partition's comparison is evidence of.
+    /// Turns a partition's result into proof that this node has all of the peer's records, if the result
+    /// counts.
     pub(super) fn proof(&self, compared: Compared) -> Option<Equal> {
         let Compared { partition, verdict } = compared;
         let is_proof = verdict != Verdict::Absent
@@ -231,7 +230,7 @@ impl Exchange {
         })
     }
 
-    /// Our own store has answered.
+    /// Handles the result of a local store query.
     pub(super) fn found(&mut self, cx: &mut Context<'_>, view: View<'_>, found: Found) -> Vec<Compared> {
         self.moved = cx.now.monotonic;
         match (&mut self.stage, found) {
@@ -262,13 +261,13 @@ impl Exchange {
         Vec::new()
     }
 
-    /// The peer has answered.
+    /// Handles a response from the peer.
     pub(super) fn hear(&mut self, cx: &mut Context<'_>, view: View<'_>, said: Compare) -> Vec<Compared> {
         self.moved = cx.now.monotonic;
         if said.op() != Some(self.op) {
             return Vec::new();
         }
-        // The question is answered; a doubled answer must not be taken for that of another.
+        // Retire the request id, so that a duplicate response is ignored.
         self.op = cx.ids.operation();
         match (&mut self.stage, said) {
             (
@@ -282,7 +281,8 @@ impl Exchange {
                 self.is_peer_intact &= !lacks_data;
                 self.peer_lacks_data = lacks_data && !self.is_rebuilding(view);
                 if self.peer_lacks_data && !self.purpose.is_repair() {
-                    // Absence there is no evidence (rule P7). Asked again after a while, when the peer may have been refilled.
+                    // A record's absence on this peer proves nothing (rule P7). Retry after the timeout, when
+                    // it may have rebuilt.
                     return Vec::new();
                 }
                 self.differ(cx, view, partitions, absent, epochs)
@@ -293,9 +293,9 @@ impl Exchange {
                 self.go_down(cx, view)
             }
             (ExchangeState::Rows, Compare::Rows { mut rows, next, .. }) => {
-                // One that does not go on would be asked for ever.
+                // A cursor that does not advance would loop forever.
                 self.after = next.filter(|next| self.after.as_ref().is_none_or(|after| next > after));
-                // What the peer has not dropped yet of a deleted bucket is not lacking here.
+                // Ignore rows of deleted buckets that the peer has yet to sweep.
                 rows.retain(|(row, _)| !view.is_retired(row));
                 rows.retain(|(row, _)| self.bucket.is_none_or(|bucket| row.bucket() == bucket));
                 if rows.is_empty() {
@@ -310,7 +310,7 @@ impl Exchange {
             (ExchangeState::Page { state: PageState::Requested, .. }, Compare::Page(reply)) => {
                 self.merge_page(cx, view, *reply)
             }
-            // Unable: left as it is, it does not move, and is begun again after a while.
+            // On `Unable`, the exchange times out and is retried.
             _ => Vec::new(),
         }
     }
@@ -319,7 +319,7 @@ impl Exchange {
         self.purpose == Purpose::CatchUp && view.members.caught_up.lacks_data()
     }
 
-    /// The peer has said which roots differ.
+    /// Handles the peer's list of differing roots.
     fn differ(
         &mut self,
         cx: &mut Context<'_>,
@@ -334,7 +334,7 @@ impl Exchange {
                 cx.follow_epoch(view.raise(partition, stands_there));
             }
             if stands_there + 1 < stood {
-                // Brought back from a copy (rule P9): no evidence of anything.
+                // The peer was restored from a copy, so its data is ignored (rule P9).
                 differing.retain(|differs| *differs != partition);
                 absent.push(partition);
             }
@@ -355,7 +355,7 @@ impl Exchange {
         compared
     }
 
-    /// Records have come, out of those that were asked for.
+    /// Merges fetched records into the store.
     fn take_in(
         &mut self,
         cx: &mut Context<'_>,
@@ -367,7 +367,7 @@ impl Exchange {
         let ExchangeState::Records { wanted, unsynced } = &mut self.stage else { return Vec::new() };
         let come: Vec<_> = records.into_iter().filter(|(row, _)| wanted.contains(row)).collect();
         wanted.retain(|row| !come.iter().any(|(came, _)| came == row));
-        // A partition that was given up meanwhile must not come back by what was asked for before.
+        // A late response must not recreate a partition that this node has since dropped.
         let is_taken = |row: &Row| view.is_holder(row, me) && !view.is_retired(row);
         let taken: Vec<_> = come.into_iter().filter(|(row, _)| is_taken(row)).collect();
         let missing = wanted.len() as u64;
@@ -385,18 +385,18 @@ impl Exchange {
         Vec::new()
     }
 
-    /// The peer has so many records that are lacking here, and did not send them.
+    /// Records that the peer did not send `missing` records that this node lacks.
     fn note_missing(&mut self, missing: u64) {
         self.gaps.extend(self.differing.front().filter(|_| missing > 0));
         if missing > 0 && self.purpose == Purpose::Fill {
-            // The peer lists them and cannot read them, or dropped them just now. While it is an owner, its failure to answer is
-            // heard by readers; whoever takes its place would say "not found" (invariant C4).
+            // The peer cannot read them, or has just dropped them. While it is an owner, readers see its
+            // error, but its successor would report "not found" (invariant C4).
             self.void.extend(self.differing.front());
             self.course.missing += missing;
         }
     }
 
-    /// One of the records that we lacked is synced. True if it was the last of its page.
+    /// Counts one synced record. Returns true if it was the last of its page.
     pub(super) fn merged(&mut self, now: Instant) -> bool {
         self.moved = now;
         match &mut self.stage {
@@ -409,7 +409,7 @@ impl Exchange {
         }
     }
 
-    /// Goes on after that last one.
+    /// Continues once the whole page is synced.
     pub(super) fn all_merged(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Vec<Compared> {
         let wanted = match &mut self.stage {
             ExchangeState::Records { wanted, .. } => std::mem::take(wanted),
@@ -420,26 +420,26 @@ impl Exchange {
             _ => return Vec::new(),
         };
         if !wanted.is_empty() {
-            // What did not fit into one message. Each round brings at least one, so that this ends.
+            // Fetch the records that did not fit in the response. Each round brings at least one, so this
+            // terminates.
             self.fetch(cx, wanted);
             return Vec::new();
         }
         self.page_done(cx, view)
     }
 
-    /// Whether records are awaited.
     pub(super) fn awaits_records(&self) -> bool {
         matches!(self.stage, ExchangeState::Records { .. } | ExchangeState::Page { .. })
     }
 
-    /// When it is given up, if nothing moves before.
+    /// When the exchange times out, unless it makes progress first.
     pub(super) fn deadline(&self) -> Instant {
         let Timeouts { answer_ms, records_ms, .. } = self.timeouts;
         let records_ms = records_ms + self.oversize_ms();
         self.moved.plus_ms(if self.awaits_records() { records_ms } else { answer_ms })
     }
 
-    /// Whether it waits for leave to go on.
+    /// Whether the exchange is waiting for [`Self::release`].
     pub(super) fn is_held(&self) -> bool {
         matches!(
             self.stage,
@@ -447,7 +447,7 @@ impl Exchange {
         )
     }
 
-    /// It may go on.
+    /// Sends the request for records that was held back.
     pub(super) fn release(&mut self, cx: &mut Context<'_>) {
         self.request_page(cx);
         if let ExchangeState::Held { wanted } = &mut self.stage {
@@ -460,7 +460,7 @@ impl Exchange {
         }
     }
 
-    /// A transfer asks for records only when it has leave to; others do so at once.
+    /// Requests records. A transfer first waits for [`Self::release`].
     fn fetch(&mut self, cx: &mut Context<'_>, wanted: Vec<Row>) {
         self.stage = ExchangeState::Held { wanted };
         if !self.purpose.is_transfer() {
@@ -468,7 +468,7 @@ impl Exchange {
         }
     }
 
-    /// Goes on with the next page of what is listed, or on the way down.
+    /// Lists the next page, or resumes the descent.
     fn page_done(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Vec<Compared> {
         if self.after.is_some() {
             self.list(cx);
@@ -485,7 +485,7 @@ impl Exchange {
         }
     }
 
-    /// Takes the next step down the partition's tree; at its end, goes on with the next partition.
+    /// Takes the next step of the descent, or moves to the next partition when it is complete.
     fn go_down(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Vec<Compared> {
         match self.descent.step() {
             Way::Open(under) => {
@@ -528,7 +528,7 @@ impl Exchange {
         self.go_down(cx, view);
     }
 
-    /// Asks the peer under a new name, so that an answer to an earlier question is not taken for this one's.
+    /// Sends a request under a new id, so that responses to earlier ones are ignored.
     fn say(&mut self, cx: &mut Context<'_>, question: impl FnOnce(OpId) -> Compare) {
         self.op = cx.ids.operation();
         let said = question(self.op);

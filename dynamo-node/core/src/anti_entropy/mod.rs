@@ -38,36 +38,35 @@ use crate::view::View;
 use exchange::{Exchange, Plan, Timeouts};
 use schedule::Schedule;
 
-/// The most bytes of streamed pages between request and sync. A larger record travels alone. Distant links add
-/// what they hold, up to the maximum.
+/// The byte budget for streamed pages between request and sync. A larger record is sent alone. Far links add
+/// their bytes in flight, up to the maximum.
 const STREAM_BYTES: usize = 8 << 20;
 const STREAM_BYTES_MAX: usize = 32 << 20;
 
-/// All comparisons under way. With each peer at most one is for repair, apart from those that it has split off.
+/// The running exchanges. Each peer has at most one repair exchange, plus those split off from it.
 #[derive(Debug, Default)]
 pub(crate) struct AntiEntropy {
     exchanges: BTreeMap<OpId, Exchange>,
     schedule: Schedule,
-    /// Peers that are not compared with on the schedule at present.
+    /// Peers whose scheduled exchanges are deferred.
     put_off: BTreeSet<NodeId>,
-    /// For how long to wait for each peer.
+    /// Per-peer timeouts.
     backoff: Backoff,
-    /// Peers with which catching up has failed, until it succeeds. Others do not leave partitions to them.
+    /// Peers whose last catch-up exchange failed. No partitions are reserved for them.
     stalled: BTreeSet<NodeId>,
     /// Peers that are known to stream. Only their pages are bounded in bytes, so only they serve several partitions of a rebuild at once.
     streaming: BTreeSet<NodeId>,
     bytes_in_transit: InTransit,
-    /// What catching up has brought, and is not yet reported.
+    /// Unreported catch-up progress.
     received: Course,
-    /// What was taken in by transfers, and not yet reported.
+    /// Unreported transfer progress.
     taken: Vec<(NodeId, PartitionId, Purpose, Course)>,
-    /// What became of demands, and is not yet reported.
+    /// Unreported results of operator-requested repairs.
     reports: BTreeMap<NodeId, Report>,
 }
 
 impl AntiEntropy {
-    /// Begins comparisons that a start or the schedule wants, and forgets those that do not move: who wants them wants them
-    /// again.
+    /// Starts catch-up and scheduled exchanges, and aborts stalled ones, which their requesters retry.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let now = cx.now.monotonic;
         let is_stuck = |exchange: &Exchange| {
@@ -78,8 +77,8 @@ impl AntiEntropy {
         let stuck: Vec<OpId> =
             exchanges.filter(|exchange| is_stuck(exchange)).map(|exchange| exchange.id).collect();
         for id in stuck {
-            // Only silence says that the peer may need longer. A failure of this node's own store does not.
-            // Pages that time out side by side double the wait once.
+            // Back off only on a timeout: a local store failure says nothing about the peer. Concurrent
+            // timeouts double the wait only once.
             if let Some(exchange) = self.exchanges.get(&id).filter(|exchange| exchange.awaits_records())
                 && exchange.timeouts.doublings >= self.backoff.doublings(exchange.peer)
             {
@@ -91,7 +90,7 @@ impl AntiEntropy {
         let peers: Vec<NodeId> = peers.filter(|&peer| view.members.is_up(peer)).collect();
         let repairing = self.exchanges.values().filter(|exchange| exchange.purpose.is_repair());
         let repairing: BTreeSet<NodeId> = repairing.map(|exchange| exchange.peer).collect();
-        // What is due comes after transfers that are on the move.
+        // Active transfers take priority over scheduled exchanges.
         let is_moving =
             self.exchanges.values().any(|exchange| exchange.purpose.is_transfer() && !exchange.is_held());
         self.catch_up(cx, view, &peers);
@@ -104,19 +103,20 @@ impl AntiEntropy {
         }
     }
 
-    /// A peer is back: what is shared with it is compared at once, unless that is put off.
+    /// Schedules an immediate round with a peer that is up again, unless the peer is deferred.
     pub(crate) fn returned(&mut self, peer: NodeId) {
         self.backoff.succeeded(peer);
         self.schedule.hurry(peer);
         self.streaming.remove(&peer);
     }
 
-    /// These peers are being sent what they have missed. Until that is done, a round would find them different nearly everywhere.
+    /// Defers scheduled rounds with peers that are receiving their hints. A round would find differences
+    /// almost everywhere.
     pub(crate) fn put_off(&mut self, peers: impl Iterator<Item = NodeId>) {
         self.put_off = peers.collect();
     }
 
-    /// Begins a comparison that another module wants, unless it is under way.
+    /// Starts an exchange for another module, unless it is already running.
     pub(crate) fn begin(&mut self, cx: &mut Context<'_>, view: View<'_>, want: Want) {
         if !self.is_under_way(want) {
             let Want { peer, partition, purpose, .. } = want;
@@ -125,13 +125,13 @@ impl AntiEntropy {
         }
     }
 
-    /// Begins a comparison that an administrator wants, if [`Self::is_free`] says that it may.
+    /// Starts an operator-requested exchange. The caller checks [`Self::is_free`] first.
     pub(crate) fn demand(&mut self, cx: &mut Context<'_>, view: View<'_>, demand: Demand) {
         let Demand { peer, partitions, bucket } = demand;
         self.start(cx, view, Plan { peer, purpose: Purpose::Demanded, partitions, want: None, bucket });
     }
 
-    /// Whether a comparison for repair may begin with a peer.
+    /// Whether a repair exchange with this peer may start.
     pub(crate) fn is_free(&self, now: Instant, view: View<'_>, peer: NodeId) -> bool {
         let is_busy = |exchange: &Exchange| exchange.peer == peer && exchange.purpose.is_repair();
         view.members.liveness.is_up(peer)
@@ -139,44 +139,43 @@ impl AntiEntropy {
             && !self.exchanges.values().any(is_busy)
     }
 
-    /// Whether there is anything to report of demands.
     pub(crate) fn has_reports(&self) -> bool {
         !self.reports.is_empty()
     }
 
-    /// What became of demands since the last call, by peer.
+    /// Takes the results of operator-requested repairs, by peer.
     pub(crate) fn reports(&mut self) -> BTreeMap<NodeId, Report> {
         std::mem::take(&mut self.reports)
     }
 
-    /// How the comparisons on the schedule went.
+    /// The results of the latest scheduled rounds.
     pub(crate) fn rounds(&self, now: Instant) -> Vec<Round> {
         self.schedule.show(now)
     }
 
-    /// The comparisons that are under way, the oldest first.
+    /// The running exchanges, oldest first.
     pub(crate) fn under_way(&self, now: Instant) -> Vec<Comparison> {
         let mut all: Vec<Comparison> = self.exchanges.values().map(|exchange| exchange.show(now)).collect();
         all.sort_by_key(|comparison| Reverse(comparison.age_ms));
         all
     }
 
-    /// Whether a comparison is under way.
     pub(crate) fn is_under_way(&self, want: Want) -> bool {
         self.exchanges.values().any(|exchange| exchange.want() == Some(want))
     }
 
-    /// Gives up comparisons that are of no more use.
+    /// Cancels the requested exchanges that match the predicate.
     pub(crate) fn give_up(&mut self, is_useless: impl Fn(Want) -> bool) {
         self.exchanges.retain(|_, exchange| !exchange.want().is_some_and(&is_useless));
     }
 
-    /// This node's copy of a partition is being set aside (rule P9): what is being found of it is no evidence any more.
+    /// Invalidates pending results for a partition that is being quarantined (rule P9).
     pub(crate) fn forget(&mut self, partition: PartitionId) {
         self.exchanges.values_mut().for_each(|exchange| exchange.forget(partition));
     }
 
-    /// Lets comparisons request records, the oldest first, while their pages fit in memory. Transfers also need `may_transfer`.
+    /// Lets exchanges request records, oldest first, while their pages fit in memory. Transfers also need
+    /// `may_transfer`.
     pub(crate) fn release(&mut self, cx: &mut Context<'_>, mut may_transfer: impl FnMut() -> bool) {
         let running = self.exchanges.values().filter(|exchange| !exchange.is_held());
         let mut bytes: usize = running.map(Exchange::page_bytes).fold(0, usize::saturating_add);
@@ -194,12 +193,12 @@ impl AntiEntropy {
         }
     }
 
-    /// What catching up has brought since the last call.
+    /// Returns the catch-up progress since the last call.
     pub(crate) fn take_received(&mut self) -> Course {
         std::mem::take(&mut self.received)
     }
 
-    /// What transfers have taken in since the last call, by peer and partition.
+    /// Returns the transfer progress since the last call, by peer and partition.
     pub(crate) fn taken(&mut self) -> Vec<(NodeId, PartitionId, Purpose, Course)> {
         for exchange in self.exchanges.values_mut() {
             if let Some(Want { peer, partition, purpose, .. }) = exchange.want() {
@@ -212,13 +211,13 @@ impl AntiEntropy {
         std::mem::take(&mut self.taken)
     }
 
-    /// When this module needs its next tick: when what does not move is begun again.
+    /// The earliest timeout of any exchange.
     pub(crate) fn deadline(&self) -> Option<Instant> {
         let moving = self.exchanges.values().filter(|exchange| !exchange.is_held());
         moving.map(Exchange::deadline).min()
     }
 
-    /// A peer asks, answers, or has found something.
+    /// Handles a peer's request, response or invitation.
     pub(crate) fn hear(
         &mut self,
         cx: &mut Context<'_>,
@@ -241,7 +240,7 @@ impl AntiEntropy {
         self.went_on(cx, view, id, compared)
     }
 
-    /// The store has read for a comparison.
+    /// Handles the result of a store query.
     pub(crate) fn applied(
         &mut self,
         cx: &mut Context<'_>,
@@ -263,7 +262,8 @@ impl AntiEntropy {
         }
     }
 
-    /// The store has synced something. `None`: nothing follows from it, as from most records of a page.
+    /// Handles a store sync. Returns `None` if no exchange advanced, as for all but the last record of a
+    /// page.
     pub(crate) fn synced(
         &mut self,
         cx: &mut Context<'_>,
@@ -281,9 +281,10 @@ impl AntiEntropy {
         Some(self.went_on(cx, view, id, compared))
     }
 
-    /// The store could not. Our own comparison is begun again later; a peer is told.
+    /// Handles a store failure: a local exchange is retried later, and a requesting peer gets an error.
     ///
-    /// A damaged record of our own does not hold the comparison up: it cannot be read, so it never counts as absent. It is refilled.
+    /// A corrupt local record does not block the exchange. It never reads as absent, and is repaired
+    /// separately.
     pub(crate) fn failed(
         &mut self,
         cx: &mut Context<'_>,
@@ -332,7 +333,7 @@ impl AntiEntropy {
         self.exchanges.insert(exchange.id, exchange);
     }
 
-    /// Something happened to a comparison: what it found out goes to whom it concerns, and it goes if it is over.
+    /// Reports an exchange's progress, and removes the exchange if it is complete.
     fn went_on(
         &mut self,
         cx: &mut Context<'_>,
@@ -368,7 +369,7 @@ impl AntiEntropy {
         synced_first(cx, view, equal)
     }
 
-    /// Takes an ended comparison out; what a transfer took in is still to be reported.
+    /// Removes a completed exchange, keeping a transfer's progress for the next report.
     fn end(&mut self, cx: &mut Context<'_>, id: OpId) {
         let Some(mut exchange) = self.exchanges.remove(&id) else { return };
         let peer = exchange.peer;
@@ -388,10 +389,10 @@ impl AntiEntropy {
         }
     }
 
-    /// A comparison does not get on: whoever wants it still has to want it again.
+    /// Aborts a stalled or failed exchange. Retrying is up to its requester.
     fn give_up_on(&mut self, cx: &mut Context<'_>, id: OpId) {
         let Some(exchange) = self.exchanges.remove(&id) else { return };
-        // Exchanges that fail side by side count as one attempt.
+        // Concurrent failures count as one attempt.
         let is_last =
             !self.exchanges.values().any(|other| other.peer == exchange.peer && other.purpose.is_repair());
         if exchange.purpose.is_repair() {
@@ -407,13 +408,14 @@ impl AntiEntropy {
     }
 }
 
-/// How many roots go into one message.
 fn at_once(cx: &Context<'_>) -> usize {
     cx.config.compare_window * 16
 }
 
-/// What a start, or a repair, finds out is found out anew at the next one. What other nodes are told, and act on, must not be lost
-/// with the power: rows that came in by another way, and are applied and not synced, were equal as well.
+/// Delays transfer results until a sync barrier completes, and returns the others.
+///
+/// Other nodes act on a transfer result, so it must survive a power loss, but rows that arrived another way
+/// may have matched while unsynced. Catch-up and repair results are recomputed after a restart.
 fn synced_first(cx: &mut Context<'_>, view: View<'_>, equal: Vec<Equal>) -> Vec<Equal> {
     let (later, at_once): (Vec<Equal>, Vec<Equal>) =
         equal.into_iter().partition(|equal| equal.purpose.is_transfer());

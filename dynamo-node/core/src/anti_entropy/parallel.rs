@@ -1,8 +1,8 @@
-//! Compares several partitions with a distant peer at once.
+//! Compares several partitions with a far peer in parallel.
 //!
-//! An exchange waits for one answer at a time, so distance alone would set its pace. It therefore hands the
-//! partitions that wait in it to exchanges of their own. Each starts again from the root, and so proves as
-//! much as any other exchange.
+//! An exchange has one outstanding request, so the round-trip time would limit its throughput. Its queued
+//! partitions are therefore split off into separate exchanges. Each restarts from the root, and so gives the
+//! same guarantee as any other.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,10 +14,10 @@ use super::exchange::Exchange;
 use crate::context::Context;
 use crate::view::View;
 
-/// A peer gets one exchange for so much of its round-trip time, which is about what a step takes locally.
+/// A peer gets one exchange per this much round-trip time, which is about the local cost of a step.
 const STEP_MS: u64 = 2;
 
-/// No partition is handed on while so many exchanges run with its peer, or with all peers.
+/// Splitting stops at this many exchanges per peer, or in total.
 const EXCHANGES_PER_PEER_MAX: u64 = 32;
 const EXCHANGES_MAX: usize = 64;
 
@@ -29,7 +29,7 @@ impl AntiEntropy {
         if parents.is_empty() || self.exchanges.len() >= EXCHANGES_MAX {
             return;
         }
-        // Two peers would send the same records side by side.
+        // Use one peer per partition at a time, or both would send the same records.
         let mut busy: BTreeSet<PartitionId> = self.exchanges.values().filter_map(Exchange::current).collect();
         let mut running = BTreeMap::<NodeId, u64>::new();
         self.exchanges.values().for_each(|exchange| *running.entry(exchange.peer).or_default() += 1);

@@ -17,43 +17,41 @@ use crate::state::Edition;
 use crate::time::Instant;
 use crate::view::View;
 
-/// How often a round begins again with what did not get on, before that is left to the next round.
+/// Retries per round. Partitions that still fail wait for the next round.
 const TRIES_MAX: u32 = 3;
 
-/// After how long partitions that have to wait are looked through again, in milliseconds.
+/// How often partitions that are still catching up are rechecked.
 const LOOK_AGAIN_MS: u64 = 500;
 
-/// Whose turn it is, for each peer.
 #[derive(Debug, Default)]
 pub(super) struct Schedule {
     turns: BTreeMap<NodeId, Turn>,
-    /// The partitions that this node shares with each peer, of those that have any. In a large cluster most have none.
+    /// The partitions shared with each peer. Peers that share none, as most do in a large cluster, are
+    /// omitted.
     shared: BTreeMap<NodeId, Vec<PartitionId>>,
-    /// The version of the cluster metadata by which that is so.
+    /// The metadata version from which `shared` was computed.
     edition: Option<Edition>,
 }
 
-/// One peer.
 #[derive(Debug, Default)]
 struct Turn {
-    /// When the next round begins; `None`: at once.
+    /// When the next round starts. `None`: immediately.
     next: Option<Instant>,
-    /// What is left of the present round.
+    /// The partitions left in the current round.
     ahead: BTreeSet<PartitionId>,
-    /// What the peer has found to differ.
+    /// The partitions that the peer reported as differing.
     invited: BTreeSet<PartitionId>,
-    /// What did not get on rests until then.
+    /// The earliest retry after a failure.
     not_before: Option<Instant>,
-    /// While this node catches up: when to look again whether any partition may go.
+    /// During catch-up, when to check again for eligible partitions.
     next_look: Instant,
     tries: u32,
-    /// The present round.
+    /// The current round.
     round: Option<Gone>,
-    /// The last one that ended, and when.
+    /// The last completed round and its end time.
     last: Option<(Gone, Instant)>,
 }
 
-/// How a round went so far.
 #[derive(Debug, Clone, Copy, Default)]
 struct Gone {
     differed: u32,
@@ -61,7 +59,7 @@ struct Gone {
 }
 
 impl Schedule {
-    /// The peers that this node shares partitions with, by the version that is in force.
+    /// The peers that share partitions with this node under the current metadata.
     pub(super) fn peers(&mut self, view: View<'_>, me: NodeId) -> impl Iterator<Item = NodeId> {
         let state = view.state();
         if self.edition.replace(state.edition()) != Some(state.edition()) {
@@ -76,26 +74,26 @@ impl Schedule {
         self.shared.keys().copied()
     }
 
-    /// A peer is back: its round is due.
+    /// Makes the peer's next round due immediately.
     pub(super) fn hurry(&mut self, peer: NodeId) {
         let turn = self.turns.entry(peer).or_default();
         turn.next = None;
         turn.not_before = None;
     }
 
-    /// A peer has found these to differ.
+    /// Queues partitions that the peer reported as differing.
     pub(super) fn invite(&mut self, view: View<'_>, me: NodeId, peer: NodeId, partitions: Vec<PartitionId>) {
         let shared = partitions.into_iter().filter(|&partition| is_shared(view, partition, me, peer));
         self.turns.entry(peer).or_default().invited.extend(shared);
     }
 
-    /// Whether nothing has to rest.
+    /// Whether the peer's retry delay has passed.
     pub(super) fn may_go(&self, now: Instant, peer: NodeId) -> bool {
         let not_before = self.turns.get(&peer).and_then(|turn| turn.not_before);
         not_before.is_none_or(|not_before| now >= not_before)
     }
 
-    /// What is to be compared with one of [`Self::peers`] now, at most so many partitions.
+    /// Takes the next batch of partitions that are due with one of [`Self::peers`].
     pub(super) fn due(
         &mut self,
         cx: &mut Context<'_>,
@@ -109,7 +107,7 @@ impl Schedule {
             turn.next = Some(now.plus_ms(jittered(cx)));
             turn.begin(self.shared.get(&peer).into_iter().flatten().copied().collect());
         }
-        // Each step of catching up comes here, and would walk over all the partitions that it has still to do.
+        // This runs at every catch-up step, so avoid rescanning all remaining partitions each time.
         let is_catching_up = view.members.caught_up.is_waiting();
         if is_catching_up && now < turn.next_look {
             return None;
@@ -117,7 +115,7 @@ impl Schedule {
         for (purpose, partitions) in
             [(Purpose::Invited, &mut turn.invited), (Purpose::Scheduled, &mut turn.ahead)]
         {
-            // Only as far as is needed for one message: a round of a large ring takes hundreds.
+            // Extract only enough for one message: a round of a large ring takes hundreds of them.
             let is_shared = |partition: &PartitionId| is_shared(view, *partition, me, peer);
             let goes = |partition: &PartitionId| {
                 view.members.caught_up.standing(*partition) == Standing::Compared || !is_shared(partition)
@@ -135,7 +133,7 @@ impl Schedule {
         None
     }
 
-    /// A comparison went on.
+    /// Adds an exchange's progress to the current round.
     pub(super) fn went_on(&mut self, peer: NodeId, purpose: Purpose, compared: &[Compared], course: Course) {
         let round = self.turns.get_mut(&peer).and_then(|turn| turn.round.as_mut());
         if let Some(round) = round.filter(|_| purpose == Purpose::Scheduled) {
@@ -145,14 +143,14 @@ impl Schedule {
         }
     }
 
-    /// A comparison is over.
+    /// Ends the round if this was its last exchange.
     pub(super) fn ended(&mut self, now: Instant, peer: NodeId, purpose: Purpose) {
         if let Some(turn) = self.turns.get_mut(&peer).filter(|_| purpose == Purpose::Scheduled) {
             turn.end_if_done(now);
         }
     }
 
-    /// A comparison did not get on: what is left of it is begun again, after a while and not for ever.
+    /// Requeues the remaining partitions of a failed exchange, with a delay and up to [`TRIES_MAX`] times.
     pub(super) fn gave_up(
         &mut self,
         not_before: Instant,
@@ -172,7 +170,7 @@ impl Schedule {
         }
     }
 
-    /// How the last rounds went.
+    /// The latest round with each peer, for status reports.
     pub(super) fn show(&self, now: Instant) -> Vec<Round> {
         let show = |(&peer, turn): (&NodeId, &Turn)| {
             let (gone, ended) = match (turn.last, turn.round) {
@@ -208,14 +206,14 @@ impl Turn {
     }
 }
 
-/// The interval, give or take a quarter: nodes that were started together do not stay in step.
+/// The repair interval with ±25% jitter, so that nodes started together drift apart.
 fn jittered(cx: &mut Context<'_>) -> u64 {
     let interval_ms = cx.config.repair_interval_ms;
     let spread = usize::try_from(interval_ms / 2).unwrap_or(usize::MAX);
     interval_ms - interval_ms / 4 + cx.entropy.draw_below(spread) as u64
 }
 
-/// Whether both answer for it: a new owner that is being filled compares itself anyway.
+/// Whether both nodes serve reads of the partition. An incoming owner runs its own exchanges.
 fn is_shared(view: View<'_>, partition: PartitionId, me: NodeId, peer: NodeId) -> bool {
     let readers = view.state().placed(partition).readers();
     readers.contains(&me) && readers.contains(&peer)

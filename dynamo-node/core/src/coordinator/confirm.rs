@@ -19,7 +19,7 @@ use crate::view::View;
 /// The first protocol with [`Body::AskVersion`].
 const SINCE_PROTOCOL: u16 = 3;
 
-/// Voters that have not answered are asked again after so long.
+/// The resend interval for voters that have not responded.
 const ASK_AGAIN_MS: u64 = 100;
 
 /// The cluster map, if it is newer than the client's.
@@ -27,7 +27,7 @@ pub(super) fn map_after(view: View<'_>, known_version: u64) -> Answer {
     Answer::Map((known_version < view.state().version).then(|| Arc::new(view.state().to_map())))
 }
 
-/// One confirmation under way.
+/// The state of one confirmation.
 #[derive(Debug)]
 pub(super) struct Confirm {
     pub(super) caller: Caller,
@@ -78,7 +78,7 @@ impl Confirm {
         self.ask_at = cx.now.monotonic.plus_ms(ASK_AGAIN_MS + cx.farthest_ms);
         for voter in view.state().voters() {
             let program = view.members.programs.get(&voter);
-            // An older release cannot be asked, so its last heartbeat has to do.
+            // Older releases lack this request, so use the version in the last heartbeat.
             if program.is_some_and(|program| program.speaks.number() < SINCE_PROTOCOL)
                 && view.members.is_up(voter)
             {

@@ -32,7 +32,8 @@ impl Coordinator {
     ) {
         request.sent_once.drain(..).for_each(|earlier| self.twinless.was_sent_once(earlier));
         if let Some(row) = update::row_of(view, caller, &request.verb) {
-            // A put ends as the plain write that it began as, although its bucket has become linearizable.
+            // Finish the put as a plain write, even though its bucket became linearizable after the first
+            // round.
             if self.order.awaits(&row, request.id) {
                 return self.start(cx, view, caller, request, false, Some(row));
             }
@@ -61,7 +62,7 @@ impl Coordinator {
         self.start(cx, view, caller, request, is_limited, None);
     }
 
-    /// Starts a request's operation. `turn` is the key whose turn a put has.
+    /// Starts a request's operation. `turn` is set for a put that holds its key's turn.
     pub(super) fn start(
         &mut self,
         cx: &mut Context<'_>,

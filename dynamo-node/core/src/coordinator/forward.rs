@@ -25,32 +25,32 @@ use crate::row::Row;
 use crate::time::Instant;
 use crate::view::View;
 
-/// One forwarded request under way.
+/// The state of one forwarded request.
 #[derive(Debug)]
 pub(super) struct Forward {
     caller: Option<Caller>,
     request: Request,
-    /// Whom it may go to, the next one last.
+    /// The untried coordinators, in reverse order of preference.
     ahead: Vec<NodeId>,
     asked: BTreeSet<NodeId>,
     current: Option<NodeId>,
-    /// Whether somebody may have written it.
+    /// Whether an earlier attempt may have taken effect.
     maybe_done: bool,
     last_failure: Option<Failure>,
-    /// When it began, if it is a put for its key's queue.
+    /// The start time, if this is a put that takes turns on its key.
     queued_since: Option<Instant>,
     next_at: Instant,
     deadline: Instant,
 }
 
-/// How many nodes are asked to mint in turn where no owner answers: each of them may be full.
+/// How many fallbacks are tried as coordinator when no owner is up. Any of them may be out of space.
 const FALLBACKS_TRIED_MAX: usize = 3;
 
-/// What an account is given for its way back, in milliseconds.
+/// The time reserved for a trace to travel back.
 const WAY_BACK_MAX_MS: u64 = 100;
 
 impl Forward {
-    /// Whether a request goes to another node, and to whom in turn; `None`: it is coordinated here.
+    /// Prepares to forward a request. `None`: this node coordinates it.
     pub(super) fn instead(
         cx: &Context<'_>,
         view: View<'_>,
@@ -64,7 +64,7 @@ impl Forward {
         Ok(Some(Self::new(cx, caller, request, ahead, deadline)))
     }
 
-    /// A put on its way to the owners other than this node; `None`: all of them are down.
+    /// Prepares to forward a put to the other owners. `None`: all of them are down.
     pub(super) fn to_other_owners(
         cx: &Context<'_>,
         view: View<'_>,
@@ -110,17 +110,16 @@ impl Forward {
         Self { queued_since: Some(cx.now.monotonic), ..Self::new(cx, caller, request, owners, deadline) }
     }
 
-    /// When such a put began, if it is not answered yet.
+    /// The start time of an unanswered put from [`Self::to_queue`].
     pub(super) fn queued_since(&self) -> Option<Instant> {
         self.caller.and(self.queued_since)
     }
 
-    /// Who waits for it, and what they can be told: a put may have been written.
+    /// The caller, and the failure to report on abort: a put may have been written.
     pub(super) fn into_caller(self) -> (Option<Caller>, Failure) {
         (self.caller, Failure::OutcomeUnknown { needed: 1, reached: 0 })
     }
 
-    /// Asks the first.
     pub(super) fn start(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Step {
         self.ask_next(cx, view, op)
     }
@@ -157,7 +156,7 @@ impl Forward {
         from: NodeId,
         mut response: Response,
     ) -> Step {
-        // That node has not heard of the bucket yet.
+        // That node's metadata predates the bucket.
         if response.result == Err(Failure::UnknownBucket) && response.state_version < view.state().version {
             response.result = Err(Failure::QuorumNotMet { needed: 1, reached: 0, uncompared: 0 });
         }
@@ -190,7 +189,7 @@ impl Forward {
         }
     }
 
-    /// Whether this node is a drained owner with nobody left to ask. It then coordinates the put after all.
+    /// Whether this node is a draining owner with no candidates left. It then coordinates the put itself.
     fn is_last_resort(&self, view: View<'_>) -> bool {
         let me = view.members.me;
         let owns =
@@ -206,11 +205,12 @@ impl Forward {
         self.last_failure = Some(failure);
     }
 
-    /// A silent one may have written it; the next one will recognise the request if it has come that far.
+    /// Tries the next candidate. The previous one may have applied the write, which the next recognises by
+    /// its id if it was replicated.
     fn ask_next(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Step {
         self.maybe_done |= self.current.is_some();
         let Some(node) = self.ahead.pop() else {
-            // Everybody was asked. The last one may still answer.
+            // No candidates are left, but the last one may still respond.
             self.next_at = self.deadline;
             return if self.current.is_some_and(|node| view.members.is_not_down(node)) {
                 Step::Wait(self.deadline)
@@ -224,8 +224,8 @@ impl Forward {
         let mut request = self.request.clone();
         // A request to this node itself would otherwise be overdue within the same tick.
         let left_ms = self.deadline.since_ms(now).max(1);
-        // An account comes when nothing is left to tell, and no later than its deadline, from which it has a way back: that it
-        // is not there yet says nothing.
+        // A trace is returned only when the operation ends, possibly at its deadline. So reserve time for the
+        // response, and do not treat silence as a failure.
         let is_traced = matches!(self.request.verb, Verb::Trace(_));
         let way_back_ms = if is_traced {
             (WAY_BACK_MAX_MS + view.members.round_trip_ms(node)).min(left_ms / 10)
@@ -267,7 +267,7 @@ impl Forward {
     }
 }
 
-/// The write that a request is, traced or not.
+/// The put in a request, traced or not.
 pub(super) fn put_of(verb: &Verb) -> Option<&client::Put> {
     match verb {
         Verb::Put(put) | Verb::Trace(Traced::Put(put)) => Some(put),
@@ -275,8 +275,8 @@ pub(super) fn put_of(verb: &Verb) -> Option<&client::Put> {
     }
 }
 
-/// The others among these nodes that are not down: first who answers, then who is about to be stopped, then who may have stopped already.
-/// Among equals the nearest comes first.
+/// The given peers that are not down: healthy ones first, then draining, then suspect. Ties go to the
+/// nearest.
 fn reachable(view: View<'_>, nodes: &[NodeId]) -> Vec<NodeId> {
     let members = view.members;
     let mut others: Vec<NodeId> =
@@ -307,7 +307,7 @@ pub(super) fn minting_fallbacks(view: View<'_>, list: &PreferenceList) -> Vec<No
 fn whom(cx: &Context<'_>, view: View<'_>, request: &Request) -> Result<Option<Vec<NodeId>>, Failure> {
     let state = view.state();
     let me = cx.me.node;
-    // A node that is about to be stopped leaves to the other owners what they can do.
+    // A draining node leaves coordination to the other owners if it can.
     let relieving = |owners: &[NodeId]| -> Option<Vec<NodeId>> {
         let at_hand = |node: &NodeId| *node != me && view.members.is_at_hand(*node);
         let others = view
@@ -337,7 +337,8 @@ fn whom(cx: &Context<'_>, view: View<'_>, request: &Request) -> Result<Option<Ve
             if is_any_up || settings.strict {
                 return Ok(Some(reachable(view, &list.readers)));
             }
-            // No owner answers: the first fallback mints, and that may be this node (rule P8). If it cannot, the next one does.
+            // No owner is up, so the first fallback coordinates, which may be this node (rule P8). If it
+            // fails, the next one does.
             let fallbacks = minting_fallbacks(view, &list);
             let is_first = fallbacks.first().is_none_or(|&node| node == me);
             Ok((!is_first).then(|| fallbacks.into_iter().filter(|&node| node != me).collect()))

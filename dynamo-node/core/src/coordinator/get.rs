@@ -36,52 +36,52 @@ use crate::tally::{Tally, Verdict};
 use crate::time::Instant;
 use crate::view::View;
 
-/// Those who are asked: three, as a rule.
+/// The nodes to query, usually three.
 type Targets = SmallVec<[Target; 3]>;
 
-/// One get under way.
+/// The state of one get.
 #[derive(Debug)]
 pub(super) struct Get {
-    /// Taken when it is answered.
+    /// `None` once the response is sent.
     caller: Option<Caller>,
-    /// Whether nobody waits for it: it is made for the sake of what it repairs.
+    /// Whether the get has no caller, and runs only for its read repair.
     is_for_repair: bool,
-    /// Whether it only watches for a change, and is no foreground load.
+    /// Whether this is a watch's poll, which does not count as foreground load.
     pub(super) is_poll: bool,
     row: Row,
     settings: Settings,
     list: PreferenceList,
-    /// The other nodes to ask, and for whom they stand in.
+    /// The remote owners and fallbacks to query.
     others: Targets,
-    /// Owners that are awaited, and asked only if need be; at this instant if there is no answer yet.
+    /// Owners that are queried only if needed, at `spares_at` at the latest.
     spares: Targets,
     spares_at: Instant,
-    /// Who has answered while more were asked than were needed, until the coordinator takes note.
+    /// A replica that responded early when all were queried. The coordinator takes it to rank replicas.
     quick: Option<NodeId>,
     tally: Tally,
-    /// How many answered and were not allowed to count (rule P7).
+    /// How many responses did not count towards R (rule P7).
     uncompared: u8,
-    /// What each replica is known to hold: the hash of its record, or nothing.
+    /// The hash of each responding replica's record. `None`: not found.
     answers: BTreeMap<NodeId, Option<RecordHash>>,
-    /// Owners that have the row and cannot read it.
+    /// Owners that failed to read the row.
     unreadable: BTreeSet<NodeId>,
-    /// Owners that lost nothing and have answered, with whatever they hold.
+    /// Owners without data loss that have responded, with or without a record.
     witnesses: BTreeSet<NodeId>,
-    /// What was held here, and is in the merge, when the others were asked.
+    /// The hash of the local record, once it is part of `merged`.
     known: Option<RecordHash>,
     digests: Digests,
-    /// The merge of everything that was answered.
+    /// The merge of all responses.
     merged: Option<Arc<Record>>,
-    /// The oldest reap epoch of those answers: what the merge is stamped with.
+    /// The oldest purge epoch of those responses, which is the epoch of the merge.
     stamped: Option<u64>,
-    /// The newest reap epoch that was heard of.
+    /// The newest purge epoch in any response.
     newest_stamp: u64,
     stopwatch: Stopwatch,
     log: Log,
-    /// Who answered that the partition is placed otherwise there, and when they are asked again.
+    /// The nodes that reported a placement mismatch, and when to retry them.
     misplaced: BTreeSet<NodeId>,
     again_at: Option<Instant>,
-    /// When the others are asked though this node's own store has not answered; `None`: they were asked.
+    /// When to query the other replicas without waiting for the local read. `None`: already done.
     hedge_at: Option<Instant>,
     resend: ResendTimer,
     deadline: Instant,
@@ -89,11 +89,11 @@ pub(super) struct Get {
     reader: Reader,
 }
 
-/// How long a node that places the partition otherwise is given to learn better, or to teach us better, in milliseconds.
+/// The retry delay after a placement mismatch, during which the stale side can fetch newer metadata.
 const MISPLACED_AGAIN_MS: u64 = 25;
 
 impl Get {
-    /// Checks the request and begins to ask. A failure means that too few replicas can be reached.
+    /// Validates the request and starts reading. Fails if too few replicas are reachable.
     pub(super) fn start(
         cx: &mut Context<'_>,
         view: View<'_>,
@@ -149,27 +149,25 @@ impl Get {
         })
     }
 
-    /// Who waits for it.
     pub(super) fn into_caller(self) -> Option<Caller> {
         self.caller.or(self.log.into_caller())
     }
 
-    /// When it began, if it counts as load and is not answered yet.
+    /// The start time, if the get is unanswered and counts as load.
     pub(super) fn unanswered_since(&self) -> Option<Instant> {
         self.caller.filter(|_| !self.is_poll).map(|_| self.stopwatch.began)
     }
 
-    /// What it reads.
     pub(super) fn row(&self) -> &Row {
         &self.row
     }
 
-    /// Nothing is left to do: whoever traces it is told how it went.
+    /// Sends the trace, if one was requested.
     pub(super) fn account(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         self.log.tell(cx, view, &self.list.readers, self.tally.needed());
     }
 
-    /// Asks everybody who is to be asked, this node first.
+    /// Chooses the replicas and queries them, starting with the local one.
     fn ask(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Result<(), Failure> {
         let me = cx.me.node;
         let asked = whom_to_ask(view, &self.list, self.settings.strict);
@@ -196,8 +194,8 @@ impl Get {
         Ok(())
     }
 
-    /// Handles an event. Returns the id under which it goes on: asking from the beginning takes a new one, so that
-    /// earlier responses do not count.
+    /// Handles an event, and returns the operation's id. A restart uses a new id, so that earlier responses
+    /// do not count.
     pub(super) fn handle(
         &mut self,
         cx: &mut Context<'_>,
@@ -218,7 +216,7 @@ impl Get {
         }
     }
 
-    /// Asks everybody from the beginning, under a new name.
+    /// Restarts the read under a new operation id.
     fn again(&mut self, cx: &mut Context<'_>, view: View<'_>) -> (OpId, Step) {
         self.tally = Tally::new(self.settings.quorums.for_list(view.state(), &self.list.readers).r());
         self.uncompared = 0;
@@ -242,7 +240,8 @@ impl Get {
         (op, step)
     }
 
-    /// Others are asked with the hash of what is held here, and send the value only if theirs differs (rule P10).
+    /// Sends the local record's hash to the other replicas, which return their record only if it differs
+    /// (rule P10).
     fn ask_others(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         if self.hedge_at.take().is_some() {
             self.choose_source(cx, view);
@@ -250,7 +249,7 @@ impl Get {
         }
     }
 
-    /// Asks the replicas that have not responded again.
+    /// Resends the read to the replicas that have not responded.
     fn resend(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         self.resend = self.resend.doubled(cx.now.monotonic);
         self.digests.give_up_on_source();
@@ -259,7 +258,7 @@ impl Get {
         self.read_at(cx, view, op, |node| awaited.contains(&node));
     }
 
-    /// Asks again whoever is due: where this node was kept from looking for a while, that may be all at once.
+    /// Fires all expired timers. After a pause, several may be due together.
     fn woken(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         let now = cx.now.monotonic;
         if self.hedge_at.is_some_and(|hedge_at| now >= hedge_at) {
@@ -275,12 +274,12 @@ impl Get {
         }
     }
 
-    /// What distance adds to a wait for the other replicas.
+    /// The extra timeout for far replicas.
     fn allowance_ms(&self, view: View<'_>) -> u64 {
         view.members.allowance_ms(self.others.iter().map(|target| target.node))
     }
 
-    /// When there is something to do though nobody answers.
+    /// The earliest timer.
     fn next_wake(&self) -> Instant {
         let soonest = self.resend.at.min(self.deadline);
         let spares_at = (!self.spares.is_empty()).then_some(self.spares_at);
@@ -309,7 +308,8 @@ impl Get {
                 if self.hear(cx, view, me, Heard { held, hash, standing, stamped }) {
                     return self.start_over();
                 }
-                // What did not pass for an answer is in no merge: whoever holds the same has to send it.
+                // A rejected local record was not merged, so replicas with the same hash must still send
+                // theirs.
                 self.known = self.answers.get(&me).copied().flatten().filter(|_| is_found);
                 self.ask_others(cx, view, op);
             }
@@ -346,12 +346,13 @@ impl Get {
         self.conclude(cx, view, op)
     }
 
-    /// An answer that was merged came from a restored store. Without a caller there is nothing left to do: it is not fit for repair.
+    /// Restarts because a merged response came from a restored store. Without a caller the get just ends,
+    /// since the merge is unfit for read repair.
     fn start_over(&self) -> Step {
         if self.caller.is_some() { Step::Again } else { Step::Done }
     }
 
-    /// A local read that fails is a failed read, never "not found" (invariant C4).
+    /// A local read error is never treated as "not found" (invariant C4).
     fn local_read_failed(&mut self, cx: &mut Context<'_>, failure: &StoreFailure) {
         if matches!(failure, StoreFailure::Damaged(_)) {
             self.unreadable.insert(cx.me.node);
@@ -360,8 +361,10 @@ impl Get {
         self.tally.discount(cx.me.node);
     }
 
-    /// Rule P9: an answer from a store that is more than one reap epoch behind another's is none: it was brought back from a copy.
-    /// True if that shows only now of one that was taken for an answer, so that all have to be asked anew.
+    /// Handles a replica's response. One that is more than one purge epoch behind another comes from a
+    /// restored store, and is ignored (rule P9).
+    ///
+    /// Returns true if this exposes a response that was already merged, so that the read must restart.
     fn hear(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, heard: Heard) -> bool {
         let Heard { held, hash, standing, stamped } = heard;
         if held == Held::Unreadable {
@@ -415,7 +418,7 @@ impl Get {
         let said = Said { held, standing, same, counts, is_outdated: false };
         self.log.answered(cx.now, view, from, &said);
         if counts {
-            // Where R is 1, the first of the others is wanted all the same.
+            // Rank the fastest remote replica even if R is 1.
             let is_early = self.tally.reached() < self.tally.needed().max(2);
             self.quick = Some(from).filter(|_| is_early && self.spares.is_empty() && from != cx.me.node);
             self.tally.count(from);
@@ -424,13 +427,14 @@ impl Get {
         }
         self.tally.discount(from);
         if is_readable {
-            // A fallback's "not found" never counts, compared or not.
+            // A fallback's "not found" never counts, so it is not reported as catching up.
             self.uncompared += u8::from(standing != Standing::Fallback);
             cx.counters.uncompared_answers += 1;
         }
     }
 
-    /// Rule P7: absence is evidence only from one who would know.
+    /// Whether a response counts towards R. "Not found" counts only from a replica that has caught up (rule
+    /// P7).
     fn may_count(&self, found: bool, standing: Standing) -> bool {
         match standing {
             Standing::Compared => true,
@@ -450,7 +454,8 @@ impl Get {
         }
     }
 
-    /// Answers if there is an answer; then waits a while for the rest, and repairs.
+    /// Responds once the quorum is decided, then waits briefly for the remaining replicas and runs read
+    /// repair.
     fn conclude(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) -> Step {
         let now = cx.now.monotonic;
         let verdict = self.tally.verdict();
@@ -493,7 +498,7 @@ impl Get {
         .then_some(until)
     }
 
-    /// Answers that come a little later are still heard; not longer than whoever traces waits.
+    /// Sets how long to wait for late responses. A traced get never waits past its deadline.
     fn linger(&mut self, cx: &Context<'_>, view: View<'_>) {
         let until = cx.now.monotonic.plus_ms(cx.config.repair_linger_ms + self.allowance_ms(view));
         self.linger_until = if self.log.is_kept() { until.min(self.deadline) } else { until };
@@ -529,7 +534,7 @@ impl Get {
     }
 }
 
-/// Every owner that may answer, and unless the request is strict, the fallbacks that stand in for the others.
+/// The owners that are not down and, unless the request is strict, fallbacks for those that are not up.
 fn whom_to_ask(view: View<'_>, list: &PreferenceList, strict: bool) -> Targets {
     let may_answer = |node: &NodeId| view.members.is_not_down(*node);
     let owners = list.readers.iter().copied().filter(may_answer);
@@ -549,10 +554,9 @@ fn is_found(held: &Held) -> bool {
         || matches!(held, Held::Record(record) if !record.clock.is_empty())
 }
 
-/// What one replica has answered.
 struct Heard {
     held: Held,
-    /// The hash of its record, if that is known already.
+    /// The record's hash, if already computed.
     hash: Option<RecordHash>,
     standing: Standing,
     stamped: u64,

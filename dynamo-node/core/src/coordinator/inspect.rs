@@ -19,12 +19,12 @@ use crate::row::Row;
 use crate::time::{Instant, Timestamp};
 use crate::view::View;
 
-/// One inspection under way.
+/// The state of one inspection.
 #[derive(Debug)]
 pub(super) struct Inspect {
     pub(super) caller: Caller,
     row: Row,
-    /// `None`: the response is awaited.
+    /// `None`: no response yet.
     responses: BTreeMap<NodeId, Option<Result<Arc<Record>, &'static str>>>,
     reads_at: Timestamp,
     deadline: Instant,
@@ -59,7 +59,7 @@ impl Inspect {
                 );
             }
         }
-        // A silent member must not cost the responses of the others.
+        // End early enough that an unresponsive member does not time out the whole request.
         let wait_ms =
             cx.config.suspect_after_ms + view.members.allowance_ms(view.state().members.keys().copied());
         let deadline = now.plus_ms((charge.deadline.since_ms(now) / 2).clamp(1, wait_ms));

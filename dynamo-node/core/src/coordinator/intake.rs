@@ -16,10 +16,10 @@ use crate::time::Timestamp;
 use crate::version::context;
 use crate::view::View;
 
-/// Most bytes that the siblings of a key may have together: what travels in one message, with room for the rest of the record.
+/// The maximum total size of a key's siblings, chosen so that the whole record fits in one message.
 const SIBLINGS_BYTES_MAX: u64 = 32 << 20;
 
-/// How a client names its request: the same at every retry.
+/// The fields that identify a request. They are the same in every retry.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Named {
     pub(super) id: RequestId,
@@ -27,19 +27,18 @@ pub(super) struct Named {
     pub(super) stamping: Stamping,
 }
 
-/// By which time it is judged what has expired: by the earlier of the cluster time and the client's clock. A clock that is ahead, here or
-/// there, hides nothing that lives by the other.
+/// The time at which expiry is evaluated: the earlier of cluster time and the client's clock, so that one
+/// fast clock cannot hide a live value.
 pub(super) fn reads_at(own: Timestamp, sent_ms: u64) -> Timestamp {
     if sent_ms == 0 { own } else { own.min(Timestamp(sent_ms)) }
 }
 
-/// Refuses what is too long.
 pub(super) fn check_length(bytes: usize, max: u64) -> Result<(), Failure> {
     let bytes = bytes as u64;
     if bytes > max { Err(Failure::ValueTooLong { bytes, max }) } else { Ok(()) }
 }
 
-/// How far a write may let its record grow.
+/// The limits on the record that a write produces.
 pub(super) fn bounds(cx: &Context<'_>, view: View<'_>, settings: Settings) -> Bounds {
     let age_ms = cx.config.clock_entry_age_min_ms;
     Bounds {
@@ -47,13 +46,13 @@ pub(super) fn bounds(cx: &Context<'_>, view: View<'_>, settings: Settings) -> Bo
         bytes_max: SIBLINGS_BYTES_MAX.max(view.state().value_bytes_max),
         entries_max: cx.config.clock_entries_max,
         entries_until: Timestamp(cx.cluster_time.0.saturating_sub(age_ms)),
-        // Two nodes' clocks, and each of them as far from its clients' as is taken.
+        // Allows for skew between two nodes, and between each node and its client.
         stamps_until: Timestamp(cx.cluster_time.0.saturating_add(cx.config.skew_max_ms.saturating_mul(3))),
         is_all_or_nothing: false,
     }
 }
 
-/// The client's write with its context opened and its time taken as far as it is near this node's own (rule P5).
+/// Builds the write for a put: verifies its context, and clamps its time to near cluster time (rule P5).
 pub(super) fn write_of(
     cx: &Context<'_>,
     view: View<'_>,
@@ -73,8 +72,8 @@ pub(super) fn write_of(
     let skew_max_ms = cx.config.skew_max_ms;
     let wall = named.sent_ms.clamp(own.saturating_sub(skew_max_ms), own.saturating_add(skew_max_ms));
     let time_to_live_ms = asked.time_to_live_ms.or(settings.time_to_live_ms).filter(|&ttl_ms| ttl_ms > 0);
-    // A request may be handled long after it was sent. Where it cannot be that, one of the two clocks is wrong, and the value lives from
-    // the later one on: it does not expire before its time.
+    // The TTL starts when the request was sent. If that time is implausible, one of the clocks is wrong, so
+    // use the later one to avoid expiring early.
     let handled_within_ms = cx.config.request_timeout_max_ms;
     let is_possible =
         (own.saturating_sub(handled_within_ms)..=own.saturating_add(skew_max_ms)).contains(&named.sent_ms);

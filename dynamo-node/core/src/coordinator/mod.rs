@@ -53,13 +53,13 @@ use trace::Log;
 use twinless::Twinless;
 use update::{Updates, Waiter};
 
-/// For whom an operation runs, and how.
+/// The parameters common to all operations.
 #[derive(Debug)]
 struct Charge {
     caller: Caller,
     deadline: Instant,
     reader: Reader,
-    /// Empty, unless it is traced.
+    /// Empty unless the request is traced.
     log: Log,
 }
 
@@ -72,18 +72,18 @@ impl Charge {
     }
 }
 
-/// What an operation wants after something has happened to it.
+/// What the coordinator should do with an operation after an event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Step {
-    /// To be kept, and woken at this instant if nothing happens before.
+    /// Keep it, and wake it at this instant.
     Wait(Instant),
-    /// To be asked again from the beginning, under a new name.
+    /// Restart it under a new id.
     Again,
-    /// To be forgotten.
+    /// Remove it.
     Done,
 }
 
-/// What happened to an operation.
+/// An input to an operation.
 #[derive(Debug)]
 enum Event {
     Applied(Outcome),
@@ -123,26 +123,26 @@ enum Event {
         from: NodeId,
         response: Box<Response>,
     },
-    /// What was sent was read before the reap epoch that stands there: it is read and sent again.
+    /// The replica rejected the record's purge epoch. The record must be reread and resent.
     Outdated {
         from: NodeId,
         raised: u64,
     },
-    /// Asked under another placement than is known there: it is asked again.
+    /// The replica has a different placement version. The request must be retried.
     Misplaced {
         from: NodeId,
     },
     Unreachable {
         node: NodeId,
     },
-    /// Another version of the cluster metadata is in force.
+    /// The cluster metadata has changed.
     Moved,
     /// This node's copy of the row is corrupt.
     Corrupt,
     Woken,
 }
 
-/// An operation, its name, and when it is to be woken.
+/// An operation with its id and timer.
 #[derive(Debug)]
 struct Entry {
     op: OpId,
@@ -156,7 +156,7 @@ struct Entry {
 }
 
 impl Entry {
-    /// One that has not said yet when it is to be woken.
+    /// Creates an entry whose timer is not yet set.
     fn new(op: OpId, operation: Operation) -> Self {
         Self {
             op,
@@ -169,10 +169,10 @@ impl Entry {
     }
 }
 
-/// All operations under way.
+/// The in-flight operations of one shard.
 #[derive(Debug, Default)]
 pub(crate) struct Coordinator {
-    /// By the numbers of their names.
+    /// Keyed by operation number.
     operations: InFlight<Entry>,
     wakes: BTreeSet<(Instant, u64)>,
     gets: Limiter,
@@ -182,7 +182,7 @@ pub(crate) struct Coordinator {
     acknowledgements: Acknowledgements,
     updates: Updates,
     order: Order,
-    /// How long gets and puts took to be answered, in microseconds and without distance, until the shard takes it.
+    /// Get and put latencies, excluding time on far links. The shard drains them.
     pub(crate) answered_us: Vec<u64>,
 }
 
@@ -194,7 +194,8 @@ impl Coordinator {
         }
     }
 
-    /// A request waits no more. It has spent `distance_ms` on far links, which is no sign of load.
+    /// Records the latency of a finished request and frees its slot. `distance_ms` was spent on far links,
+    /// and does not indicate load.
     fn release(
         &mut self,
         cx: &Context<'_>,
@@ -211,7 +212,7 @@ impl Coordinator {
         }
     }
 
-    /// Takes an operation out, answered or not.
+    /// Removes an operation, whether or not it has responded.
     fn remove(&mut self, cx: &Context<'_>, op: OpId) -> Option<Operation> {
         let Entry { operation, wake, is_limited, has_turn, .. } = self.operations.remove(op.number())?;
         self.wakes.remove(&(wake, op.number()));
@@ -223,17 +224,15 @@ impl Coordinator {
         Some(operation)
     }
 
-    /// The store has read or applied for an operation.
+    /// Handles a completed store read or an applied write.
     pub(crate) fn applied(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, outcome: Outcome) {
         self.happen(cx, view, op, Event::Applied(outcome));
     }
 
-    /// The store has synced for an operation.
     pub(crate) fn synced(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, durability: Durability) {
         self.happen(cx, view, op, Event::Synced(durability));
     }
 
-    /// The store has failed an operation.
     pub(crate) fn failed(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, failure: StoreFailure) {
         if let (StoreFailure::Damaged(_), Some(Entry { operation: Operation::Get(get), .. })) =
             (&failure, self.operations.get(op.number()))
@@ -243,8 +242,8 @@ impl Coordinator {
         self.happen(cx, view, op, Event::StoreFailed(failure));
     }
 
-    /// A get has found a row damaged here, and may refill it from owners that puts under way have not reached yet. Those puts would
-    /// count a copy that is gone, so they end with an unknown outcome.
+    /// Ends the in-flight puts of a corrupt row with an unknown outcome. Repair may replace the row from
+    /// owners that they have not reached, so they would count a lost copy.
     pub(crate) fn damaged(&mut self, cx: &mut Context<'_>, view: View<'_>, row: &crate::row::Row) {
         if let Some(op) = self.updates.turn_of(row) {
             self.happen(cx, view, op, Event::Corrupt);
@@ -259,7 +258,7 @@ impl Coordinator {
         }
     }
 
-    /// Another node has said something to one of our operations. What is not addressed to a live one is late, and dropped.
+    /// Routes a peer's response to its operation. Responses to finished operations are dropped.
     pub(crate) fn hear(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, body: Body) {
         if let Body::Turn(turn) = body {
             return self.hear_turn(cx, view, from, turn);
@@ -292,14 +291,14 @@ impl Coordinator {
         self.happen(cx, view, op, event);
     }
 
-    /// A node is not counted on any more.
+    /// Tells every operation to stop waiting for a node.
     pub(crate) fn unreachable(&mut self, cx: &mut Context<'_>, view: View<'_>, node: NodeId) {
         for op in self.names(|_| true) {
             self.happen(cx, view, op, Event::Unreachable { node });
         }
     }
 
-    /// Another version of the cluster metadata is in force: operations go by it from now on.
+    /// Applies a change of the cluster metadata to every operation.
     pub(crate) fn moved(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         self.end_retired(cx, view);
         for op in self.names(|_| true) {
@@ -308,7 +307,8 @@ impl Coordinator {
         self.hand_over_all(cx, view);
     }
 
-    /// Operations of deleted buckets are over, those that only repair or keep hints too: whatever they have written goes.
+    /// Ends the operations of deleted buckets, even those with only read repair or hints left: their writes
+    /// would be swept anyway.
     fn end_retired(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let is_retired = |operation: &Operation| match operation {
             Operation::Get(get) => view.is_retired(get.row()),
@@ -328,7 +328,8 @@ impl Coordinator {
         }
     }
 
-    /// This node is no member any more: whoever waits is told so, and looks for another. What was written stays where it is.
+    /// Fails all requests because this node has left the cluster, so that clients try another. Writes are not
+    /// rolled back.
     pub(crate) fn abandon(&mut self, cx: &mut Context<'_>) {
         let failure = Failure::Left { node: cx.name() };
         let mut ended = std::mem::take(self);
@@ -340,18 +341,18 @@ impl Coordinator {
         }
     }
 
-    /// The names of some operations, the oldest first.
+    /// The ids of the matching operations, oldest first.
     fn names(&self, is_wanted: impl Fn(&Operation) -> bool) -> Vec<OpId> {
         let entries = self.operations.iter().map(|(_, entry)| entry);
         entries.filter(|entry| is_wanted(&entry.operation)).map(|entry| entry.op).collect()
     }
 
-    /// Whether an operation only watches for a change.
+    /// Whether an operation is a watch's poll.
     pub(crate) fn is_poll(&self, op: OpId) -> bool {
         matches!(self.operations.get(op.number()), Some(Entry { operation: Operation::Get(get), .. }) if get.is_poll)
     }
 
-    /// How many operations are under way.
+    /// The number of running and queued operations.
     pub(crate) fn under_way(&self) -> usize {
         self.operations.len() + self.order.waiting
     }
@@ -361,7 +362,7 @@ impl Coordinator {
         !self.order.is_empty() || !self.updates.turns.is_empty()
     }
 
-    /// How many puts are under way: each may still leave a hint.
+    /// The number of unfinished puts, each of which may still store a hint.
     pub(crate) fn puts_under_way(&self) -> usize {
         let is_put = |entry: &Entry| match &entry.operation {
             Operation::Converge(round) => round.is_writing(),
@@ -370,7 +371,7 @@ impl Coordinator {
         self.operations.iter().filter(|(_, entry)| is_put(entry)).count() + self.order.waiting
     }
 
-    /// Wakes what wanted to be woken by now.
+    /// Fires the expired timers.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         self.poll_order(cx, view);
         while let Some(&(wake, number)) = self.wakes.first()
@@ -385,8 +386,8 @@ impl Coordinator {
         }
     }
 
-    /// An operation that was woken and wants to be woken at a moment that has passed would keep this node from everything else, for
-    /// ever. It is a defect of this program, and costs the one request.
+    /// Aborts an operation whose timer did not advance when it fired. That is a bug, and failing one request
+    /// is better than looping forever.
     fn end_if_it_spins(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         let spins = self.operations.get(op.number()).is_some_and(|entry| entry.wake <= cx.now.monotonic);
         if spins && let Some(operation) = self.remove(cx, op) {
@@ -398,7 +399,7 @@ impl Coordinator {
         }
     }
 
-    /// When the next operation wants to be woken.
+    /// The earliest timer.
     pub(crate) fn deadline(&self) -> Option<Instant> {
         self.wakes.first().map(|&(wake, _)| wake).into_iter().chain(self.order.poll_at).min()
     }
@@ -407,11 +408,12 @@ impl Coordinator {
         // An answer to an earlier incarnation of this node may have the same number.
         let Some(entry) = self.operations.get_mut(op.number()).filter(|entry| entry.op == op) else { return };
         let (unanswered, wake, is_limited) = (entry.operation.unanswered(), entry.wake, entry.is_limited);
-        // A put does not mind being woken early, and mostly ends before: that is cheaper than moving its wake at each step.
+        // A put tolerates early wake-ups and usually ends first, so keeping its timer is cheaper than moving
+        // it at each step.
         let keeps_wake = matches!(entry.operation, Operation::Put(_)) && !matches!(event, Event::Woken);
         entry.rounds.before(cx, view, &event);
         let distance_ms = match entry.operation {
-            // Its read and its write, and those of the round that its requests have queued behind.
+            // The read and write of this round, plus those of the round that its requests queued behind.
             Operation::Converge(_) => 4 * cx.farthest_ms,
             _ => entry.rounds.distance_ms(),
         };

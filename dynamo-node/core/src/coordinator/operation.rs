@@ -20,7 +20,6 @@ use crate::measure::Kind;
 use crate::time::Instant;
 use crate::view::View;
 
-/// An operation under way.
 #[derive(Debug)]
 pub(super) enum Operation {
     Get(Box<Get>),
@@ -35,7 +34,7 @@ pub(super) enum Operation {
 }
 
 impl Operation {
-    /// Of which kind it is and when it began, if it is a get or a put that is not answered yet.
+    /// The kind and start time of an unanswered get or put.
     pub(super) fn unanswered(&self) -> Option<(Kind, Instant)> {
         match self {
             Self::Get(get) => Some((Kind::Get, get.unanswered_since()?)),
@@ -46,7 +45,7 @@ impl Operation {
         }
     }
 
-    /// How many requests wait in it for their key's turn.
+    /// The number of requests queued in this operation.
     pub(super) fn waiting(&self) -> usize {
         match self {
             Self::Propose(proposer) => proposer.waiting(),
@@ -55,7 +54,7 @@ impl Operation {
         }
     }
 
-    /// Tells it what happened. Says under which name it goes on, and how: a get that asks anew takes another.
+    /// Handles an event. Returns the operation's id, which changes when it restarts, and its next step.
     pub(super) fn on(
         &mut self,
         cx: &mut Context<'_>,
@@ -80,7 +79,7 @@ impl Operation {
         (op, step)
     }
 
-    /// It is given up. Who waits for it is told this, or that the outcome is unknown where something may have been written.
+    /// Aborts the operation. Callers get `failure`, or an unknown outcome if a write may have taken effect.
     pub(super) fn end(self, cx: &mut Context<'_>, state_version: u64, failure: &Failure) {
         let (caller, failure) = match self {
             Self::Get(get) => (get.into_caller(), failure.clone()),
@@ -99,12 +98,11 @@ impl Operation {
     }
 }
 
-/// When a request is given up.
 pub(super) fn deadline_of(cx: &Context<'_>, request: &Request) -> Instant {
     cx.now.monotonic.plus_ms(u64::from(request.timeout_ms).min(cx.config.request_timeout_max_ms))
 }
 
-/// Starts the machine for a request; a failure means that nothing was begun.
+/// Starts a request's state machine. On failure, nothing was started.
 pub(super) fn start(
     cx: &mut Context<'_>,
     view: View<'_>,

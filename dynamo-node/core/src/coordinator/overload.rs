@@ -8,46 +8,49 @@
 //! The limit learns only from completed requests. To withstand a sudden flood, the queue may at most double
 //! between evaluations.
 //!
-//! Time on far links is no queueing. It is subtracted from each request, and more requests may be in flight for it.
+//! Time on far links is not queueing. It is subtracted from each latency, and allows more requests in flight.
 
 use crate::config::Config;
 use crate::time::Instant;
 
-/// So few are no overload, however long they take.
+/// Up to this many concurrent requests never trigger shedding, however slow they are.
 const FEW: usize = 64;
 
-/// The smallest limit: with fewer, batches get small and less work is done.
+/// The minimum limit. Below it, batches shrink and throughput falls.
 const LIMIT_MIN: usize = 32;
 
-/// How often the limit is judged, in milliseconds.
+/// How often the limit is adjusted.
 const PERIOD_MS: u64 = 100;
 
-/// With so many waiting it is judged that often: a queue that grows unchecked for a period makes all who join it late.
+/// From this queue length on, the shorter period applies. A queue that grew for a full period would make
+/// every new request late.
 const LONG_QUEUE: usize = 3 * FEW;
 const LONG_QUEUE_PERIOD_MS: u64 = 10;
 
-/// A short period takes so many answers. Fewer may all have waited for a dead replica.
+/// The minimum responses in a short period. Fewer may all have waited for a dead replica.
 const LONG_QUEUE_ANSWERS_MIN: usize = 16;
 
-/// So many may wait at once, however few did before.
+/// The concurrency allowed regardless of the previous period's.
 const BURST: usize = 4 * FEW;
 
-/// So many periods in a row that beat the unloaded latency show that it was taken during a stall. One may be luck.
+/// This many consecutive periods below the unloaded latency show that it was measured during a stall. One
+/// could be chance.
 const FASTER_PERIODS: usize = 3;
 
 /// The limit for one kind of request.
 #[derive(Debug, Default)]
 pub(super) struct Limiter {
-    /// `None`: no queue stands.
+    /// `None`: there is no standing queue.
     limit: Option<usize>,
     waiting: usize,
-    /// What a request takes without a queue, by the last period that had none: a far replica is no overload.
+    /// The baseline latency, from the last period without a queue. It keeps far replicas from looking like
+    /// overload.
     unloaded_us: u64,
-    /// Whether there was such a period, apart from the very first.
+    /// Whether any period after the first had no queue.
     was_quiet: bool,
-    /// The latest periods, if they all beat `unloaded_us`: how many they are, and their fastest answer.
+    /// The number of consecutive periods below `unloaded_us`, and their lowest latency.
     faster: Option<(usize, u64)>,
-    /// How many waited at most in the last period. It grows only with a period whose last answer was in time.
+    /// The peak concurrency of the last period. It grows only if that period's last response was on time.
     borne: usize,
     period: Period,
 }
@@ -58,25 +61,25 @@ struct Period {
     fastest_us: Option<u64>,
     waiting_max: usize,
     answers: usize,
-    /// The sum over its answers.
+    /// The total time that the period's requests spent on far links.
     distance_us: u64,
 }
 
 impl Limiter {
-    /// Whether one more request is taken on. At a given rate, the number in flight grows with the round-trip time.
+    /// Whether to admit another request. At a given rate, the number in flight grows with the round-trip
+    /// time.
     pub(super) fn admits(&self, round_trip_ms: u64, config: &Config) -> bool {
         let scale = usize::try_from(round_trip_ms.div_ceil(config.overload_after_ms.max(1))).unwrap_or(0) + 1;
         self.waiting < (BURST * scale).max(2 * self.borne)
             && self.limit.is_none_or(|limit| self.waiting < limit)
     }
 
-    /// One more waits.
     pub(super) fn began(&mut self) {
         self.waiting += 1;
         self.period.waiting_max = self.period.waiting_max.max(self.waiting);
     }
 
-    /// One that began then waits no more.
+    /// Records a finished request, and adjusts the limit if the period is over.
     pub(super) fn ended(&mut self, began: Instant, now: Instant, distance_ms: u64, config: &Config) {
         self.waiting = self.waiting.saturating_sub(1);
         // One lost packet delays everything on a link by another round trip. Zero would mean that nothing is known yet.
@@ -93,7 +96,8 @@ impl Limiter {
         }
     }
 
-    /// A node that starts under load has no period without a queue. It goes by its fastest answer so far.
+    /// Updates the baseline latency. A node that starts under load has no quiet period, so it uses its
+    /// fastest response so far.
     fn learn_unloaded(&mut self, fastest_us: u64) {
         let (is_quiet, is_first) = (self.period.waiting_max <= LIMIT_MIN, self.unloaded_us == 0);
         self.was_quiet |= is_quiet && !is_first;
@@ -102,7 +106,7 @@ impl Limiter {
         }
     }
 
-    /// A stall looks like distance. Overload brings no quiet period that would put it right, so faster answers have to.
+    /// Lowers a baseline that was measured during a stall. Under overload, no quiet period would correct it.
     fn unlearn_stall(&mut self, fastest_us: u64) {
         let (periods, best_us) = self.faster.take().unwrap_or((0, fastest_us));
         if fastest_us >= self.unloaded_us {
@@ -127,13 +131,13 @@ impl Limiter {
             return;
         }
         self.limit = if fastest_us > allowed_us {
-            // The wait is in proportion to how many wait (Little's law).
+            // Latency is proportional to the queue length (Little's law).
             let distance_us = self.period.distance_us / self.period.answers.max(1) as u64;
             let fitting =
                 (waiting as u64).saturating_mul(allowed_us + distance_us) / (fastest_us + distance_us);
             Some(usize::try_from(fitting).unwrap_or(waiting).max(LIMIT_MIN))
         } else if fastest_us > allowed_us - queue_us / 2 {
-            // Most wait longer than the fastest.
+            // Hold the limit, since most requests wait longer than the fastest.
             self.limit
         } else {
             self.limit.map(|limit| limit + limit / 16).filter(|&limit| limit < config.operations_max)
@@ -147,8 +151,8 @@ mod tests {
 
     use super::*;
 
-    /// A server that finishes ten requests a millisecond, none sooner than `distance_ms`, is offered so many. Of the last of twenty
-    /// seconds: how many were done, how many refused, and how long the slowest took.
+    /// Offers `offered` requests per millisecond for 20 s to a server that completes ten, each after at least
+    /// `distance_ms`. Returns the completions, rejections and maximum latency of the last second.
     fn serve(offered: usize, distance_ms: u64) -> (usize, usize, u64) {
         serve_for(20, 10, offered, distance_ms)
     }
@@ -268,8 +272,9 @@ mod tests {
         }
     }
 
-    /// As `serve`, with a capacity of 40 and replicas 80 ms away. Reads at R=1 alone fill the first second, and are mixed in afterwards.
-    /// Over five seconds: how many were refused, and how long the slowest of the last second took.
+    /// Like `serve`, for 5 s with a capacity of 40 and replicas 80 ms away. The first second has only R=1
+    /// reads, which are mixed in afterwards. Returns the total rejections and the maximum latency of the last
+    /// second.
     fn serve_across_sites(offered: usize) -> (usize, u64) {
         let (mut limiter, config, mut queue) = (Limiter::default(), Config::default(), VecDeque::new());
         let (mut refused, mut slowest_ms) = (0, 0);

@@ -41,7 +41,7 @@ use crate::time::{Instant, Timestamp};
 use crate::version::{Actor, Dot, context};
 use crate::view::View;
 
-/// What a put's sender was told.
+/// The result reported to a put's sender.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Ending {
     Written { is_second_round: bool },
@@ -49,10 +49,10 @@ pub(super) enum Ending {
     Failed,
 }
 
-/// One put under way.
+/// The state of one put.
 #[derive(Debug)]
 pub(super) struct Put {
-    /// Taken when it is answered.
+    /// `None` once the response is sent.
     caller: Option<Caller>,
     request: RequestId,
     row: Row,
@@ -61,24 +61,24 @@ pub(super) struct Put {
     as_owner: bool,
     spread: Spread,
     first_round: Option<FirstRound>,
-    /// What [`Self::again`] writes.
+    /// The write for the second round.
     second_write: Option<Box<Write>>,
-    /// Whether an earlier round was written, so that no failure leaves the key unchanged.
+    /// Whether an earlier round was written, which makes the outcome of any failure unknown.
     is_repeated: bool,
-    /// What is held here since the write was applied.
+    /// The local record, once the write is applied.
     record: Option<Arc<Record>>,
-    /// The write's dot, if this node minted it now.
+    /// The write's dot, if this operation created the version.
     minted: Option<Dot>,
-    /// The reap epoch before it was read (rule P9).
+    /// The purge epoch in which `record` was read (rule P9).
     stamped: u64,
-    /// Whether somebody refused it as read too early: it is read again before it is sent again.
+    /// Whether a replica rejected that epoch, so that the record must be reread before it is resent.
     is_outdated: bool,
     stopwatch: Stopwatch,
     log: Log,
     value_bytes: usize,
     reroute_at: Instant,
     hint_at: Instant,
-    /// When those are asked again that placed the partition otherwise.
+    /// When to retry the nodes that reported a placement or epoch mismatch.
     again_at: Option<Instant>,
     /// Runs once the record has been sent.
     resend: Option<ResendTimer>,
@@ -108,11 +108,11 @@ fn spread_over(
     Spread::choose(view, list, manner)
 }
 
-/// How long a node that places the partition otherwise is given to learn better, or to teach us better, in milliseconds.
+/// The retry delay after a placement mismatch, during which the stale side can fetch newer metadata.
 const MISPLACED_AGAIN_MS: u64 = 25;
 
 impl Put {
-    /// Checks the request and gives it to the store. A failure means that nothing was written.
+    /// Validates the request and submits it to the store. On failure, nothing was written.
     pub(super) fn start(
         cx: &mut Context<'_>,
         view: View<'_>,
@@ -130,7 +130,8 @@ impl Put {
         let row = Row::new(asked.bucket, asked.key.clone());
         let list = view.preference_list(&row);
         let mut write = write_of(cx, view, &row, &list.readers, named, asked, settings)?;
-        // Release 0.1 would not let ids age beside nameless writes, and its replicas would never equal ours.
+        // Release 0.1 does not age request ids on writes that leave no id, so its replicas would never
+        // converge with ours.
         if state.protocol > Protocol::FIRST {
             write.twinless = twinless.among(&write.past.requests);
         }
@@ -152,7 +153,7 @@ impl Put {
     ) -> Result<Box<Self>, Failure> {
         let Charge { caller, deadline, reader, log } = charge;
         let as_owner = list.readers.contains(&cx.me.node);
-        // A large value that is still on its way would be sent a second time, as a hint.
+        // Allow for the transfer time, or a large value still in flight would be sent again as a hint.
         let (transfer_ms, allowance_ms) =
             (transfer_ms(value_bytes as u64), view.members.allowance_ms(list.holders.iter().copied()));
         let hint_after_ms = cx.config.hint_after_ms + allowance_ms + transfer_ms;
@@ -206,28 +207,26 @@ impl Put {
         (op, self.conclude(cx, view))
     }
 
-    /// Who waits for it, and what they can be told: it may have been written.
+    /// The caller, and the failure to report on abort: the put may have been written.
     pub(super) fn into_caller(self) -> (Option<Caller>, Failure) {
         let (needed, reached) = (self.spread.needed(), self.spread.reached());
         (self.caller.or(self.log.into_caller()), Failure::OutcomeUnknown { needed, reached })
     }
 
-    /// When it began, if it is not answered yet.
+    /// The start time, if the put is unanswered.
     pub(super) fn unanswered_since(&self) -> Option<Instant> {
         self.caller.map(|_| self.stopwatch.began)
     }
 
-    /// What it writes.
     pub(super) fn row(&self) -> &Row {
         &self.row
     }
 
-    /// Its request, and how that was answered.
     pub(super) fn ending(&self) -> (RequestId, Ending) {
         (self.request, self.ending)
     }
 
-    /// This node's copy of a row is lost. If this put counts on it, its time is up; returns whether that is so.
+    /// Expires this put if it counts the lost local copy of `row`. Returns whether it did.
     pub(super) fn lose_copy(&mut self, row: &Row, now: Instant) -> bool {
         let counts_on_it = self.row == *row && self.record.is_some() && self.caller.is_some();
         if counts_on_it {
@@ -236,12 +235,12 @@ impl Put {
         counts_on_it
     }
 
-    /// Nothing is left to do, or no time to wait for it: whoever traces it is told how it went.
+    /// Sends the trace, if one was requested. Called when the put ends or its deadline passes.
     pub(super) fn account(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         self.log.tell(cx, view, &self.spread.list.holders, self.spread.needed());
     }
 
-    /// Mints at home.
+    /// Has the local store create the new version.
     fn store(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, write: Write) {
         let (fresh, as_owner, absent) = self.prepare_store(cx, view);
         let mut bounds = bounds(cx, view, self.settings);
@@ -318,7 +317,7 @@ impl Put {
         self.conclude(cx, view)
     }
 
-    /// The record is applied here: now the others may be told, while the sync is still under way (rule P2).
+    /// Replicates the record once it is applied locally, in parallel with the local sync (rule P2).
     fn applied(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, effected: Effected) {
         let Some(record) = effected.record else { return };
         cx.counters.lww_losses += effected.losses.lww;
@@ -339,15 +338,17 @@ impl Put {
         let bytes = effected.encoded.as_ref().map_or(self.value_bytes, |encoded| encoded.bytes().len());
         let allowance_ms = view.members.allowance_ms(self.spread.list.holders.iter().copied());
         self.resend = Some(ResendTimer::for_write(cx, bytes, allowance_ms));
-        // Release 0.1 takes no record in this form.
+        // Release 0.1 does not accept pre-encoded records.
         let encoded = effected.encoded.filter(|_| view.state().protocol > Protocol::FIRST);
         let targets: SmallVec<[Target; 4]> = self.spread.targets().collect();
         targets.into_iter().for_each(|target| self.send_to(cx, op, target, encoded.as_ref()));
     }
 
-    /// What is held here now, read in this node's present epoch. If it does not know the write, the write was replaced and reaped; or
-    /// this node's store was brought back from a copy, the write was set aside with it, and what lies here came from the others.
-    /// They would store that gladly, which says nothing of the write: they are not asked, and nobody is told that it is safe.
+    /// Resends the record after rereading it in the current purge epoch.
+    ///
+    /// If the record does not cover the write, the write was either replaced and purged, or quarantined with
+    /// a restored store. Acknowledgements of that record would not make the write durable, so the targets
+    /// count as failed.
     fn read_again(&mut self, cx: &mut Context<'_>, op: OpId, record: Option<Arc<Record>>, stamped: u64) {
         let targets = self.spread.take_misplaced();
         let knows = |record: &Arc<Record>| {
@@ -369,7 +370,7 @@ impl Put {
         targets.into_iter().for_each(|target| self.send_to(cx, op, target, None));
     }
 
-    /// `encoded` is the record as it was stored here, which spares an owner encoding and hashing it.
+    /// `encoded` is the record as stored locally, which saves an owner from encoding and hashing it.
     fn send_to(&mut self, cx: &mut Context<'_>, op: OpId, target: Target, encoded: Option<&Encoded>) {
         let Target { node, stands_in_for } = target;
         let Some(record) = self.record.as_ref().filter(|_| node != cx.me.node) else { return };
@@ -385,7 +386,7 @@ impl Put {
         cx.send(node, body);
     }
 
-    /// Somebody has it, at some level; what is below the level that was asked for does not count (rule P11).
+    /// Handles an acknowledgement. It counts only if it has the requested durability (rule P11).
     fn confirmed(
         &mut self,
         cx: &mut Context<'_>,
@@ -401,7 +402,7 @@ impl Put {
         }
     }
 
-    /// The partition may be placed otherwise by now: then quorums are needed of other lists.
+    /// Switches to the new replica lists if the partition's placement has changed.
     fn moved(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         let list = view.preference_list(&self.row);
         if list.epoch != self.spread.list.epoch {
@@ -411,7 +412,7 @@ impl Put {
         }
     }
 
-    /// Sends the record to further fallbacks, one for each owner that has not confirmed and will not soon.
+    /// Sends the record to one more fallback for each owner that has failed or is late.
     fn reroute(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         if self.record.is_some() {
             let more = self.spread.more_fallbacks(view, cx.now.monotonic >= self.reroute_at);
@@ -450,11 +451,12 @@ impl Put {
         self.send(cx, op, missing);
     }
 
-    /// What nobody has confirmed for an owner is kept here. This hint never counts towards W (rule P8).
+    /// Stores a local hint for each owner without an acknowledged copy. These hints never count towards W
+    /// (rule P8).
     fn keep_hints(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let Some(record) = &self.record else { return };
-        // Never for this node itself: what was applied here is synced, or the process ends. If this node has become an owner
-        // since, what it minted lies in its old copy or in its hints, and comes home from there.
+        // This node needs no hint for itself: an applied write is synced, or the process exits. If it has
+        // since become an owner, the write reaches it from its old copy or its hints.
         let me = cx.me.node;
         self.spread.cover(me);
         self.log.silent(cx.now);
@@ -469,7 +471,7 @@ impl Put {
         }
     }
 
-    /// The store did not take it: nothing was written here, and nobody was told.
+    /// Fails the put after the local store rejected it. This round wrote and sent nothing.
     fn store_failed(&mut self, cx: &mut Context<'_>, view: View<'_>, failure: StoreFailure) -> Step {
         let node = cx.name();
         self.log.failed(cx.now, cx.me.node, &failure);
@@ -509,9 +511,9 @@ impl Put {
         }
     }
 
-    /// Answers if there is an answer, and says how long the machine is still needed.
+    /// Responds once the quorum is decided, and returns the next step.
     fn conclude(&mut self, cx: &mut Context<'_>, view: View<'_>) -> Step {
-        // A quorum that is lost may still be reached by a retry under the same id; waiting here would only cost time.
+        // Fail fast on a lost quorum. A retry under the same id may still reach it.
         let is_lost = self.spread.verdict() == Verdict::Lost && self.record.is_some();
         let is_over = is_lost || cx.now.monotonic >= self.deadline;
         if self.spread.verdict() == Verdict::Reached && (is_over || !self.awaits_owner(cx, view)) {
@@ -560,13 +562,13 @@ impl Put {
         let resend_at = self.caller.and(self.resend).map(|timer| timer.at);
         let ahead = [reroute_at, resend_at, hint_at, self.again_at, Some(self.deadline)];
         let ahead = ahead.into_iter().flatten().filter(|&wake| wake > now);
-        // Everything lies behind only if the last wake left something undone; look again shortly.
+        // All timers are in the past only if the last wake-up left work undone, so retry shortly.
         ahead.min().unwrap_or(now.plus_ms(cx.config.retry_after_ms))
     }
 
     fn answer(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let (Some(record), Some(_)) = (&self.record, self.caller) else { return };
-        // As many as a reader finds.
+        // Count the siblings that a reader would see.
         let live = || record.siblings.values().filter(|sibling| !sibling.is_expired(self.reads_at));
         let is_alone = live().count() == 1
             && live().all(|sibling| sibling.request == self.request)

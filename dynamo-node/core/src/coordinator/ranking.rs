@@ -15,7 +15,7 @@ use crate::version::Stamp;
 /// Clients of releases 0.1 and 0.2 retry a silent node after 250 ms. An older request of theirs may be a late duplicate.
 const NOT_YET_RETRIED_MS: u64 = 200;
 
-/// The stamp of a write, where its request decides it.
+/// The stamp of a write, if its request determines it.
 pub(super) fn stamp_of(
     cx: &Context<'_>,
     named: Named,
@@ -42,7 +42,7 @@ pub(super) fn stamp_of(
 pub(super) enum SecondRound {
     /// The sender repeats its request above this stamp.
     BySender(Stamp),
-    /// The sender cannot, so the coordinator writes this.
+    /// The sender does not support second rounds, so the coordinator writes this.
     Here(Box<Write>),
 }
 
@@ -51,7 +51,7 @@ pub(super) enum SecondRound {
 pub(super) struct FirstRound {
     named: Named,
     outranked_by: Option<Stamp>,
-    /// Kept if the sender does not know of second rounds.
+    /// Kept if the sender does not support second rounds.
     write: Option<Box<Write>>,
 }
 
@@ -63,14 +63,14 @@ impl FirstRound {
             (ConflictPolicy::Lww, Stamping::Coordinator) => Some(Box::new(write.clone())),
             _ => return None,
         };
-        // So old a stamp may lie below a tombstone that some owners have purged already.
+        // A stamp this old may be below a tombstone that some owners have already purged.
         let is_old = write
             .stamp
             .is_some_and(|stamp| stamp.wall.0.saturating_add(STAMP_AGE_MAX_MS) < cx.cluster_time.0);
         Some(Self { named, outranked_by: is_old.then(|| Stamp::at(cx.cluster_time)), write: write_to_keep })
     }
 
-    /// Notes what a replica has reported.
+    /// Records a higher stamp that a replica reported.
     pub(super) fn note(&mut self, outranked_by: Option<Stamp>) {
         self.outranked_by = self.outranked_by.max(outranked_by);
     }

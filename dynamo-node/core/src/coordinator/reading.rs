@@ -1,4 +1,4 @@
-//! What a client is shown of a merged record.
+//! Converts a merged record into a client's response.
 
 use shared::error::Failure;
 use shared::wire::client::{self, Got};
@@ -11,16 +11,17 @@ use crate::time::Timestamp;
 use crate::version::{Dot, context};
 use crate::view::View;
 
-/// Who reads, and when.
+/// The reading client's time and capabilities.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Reader {
-    /// What has expired by then is not shown.
+    /// Values that have expired by this time are hidden.
     pub(super) wall: Timestamp,
     /// Whether it can decode sets and maps.
     pub(super) reads_collections: bool,
 }
 
-/// A collection is refused to a reader that cannot decode it: "not found" would make its backup silently incomplete.
+/// Builds a get's response. A collection is an error for a client that cannot decode it: "not found" would
+/// make its backup silently incomplete.
 pub(super) fn got_of(
     cx: &Context<'_>,
     view: View<'_>,
@@ -45,7 +46,7 @@ pub(super) fn got_of(
     Ok(Got { context, siblings, clock, replicas })
 }
 
-/// The unexpired siblings of a record, or the one that stands for its type.
+/// The unexpired siblings of a record, or the synthetic sibling of a typed key.
 pub(super) fn siblings_of(view: View<'_>, record: &Record, wall: Timestamp) -> Vec<client::Sibling> {
     let record = record.at(wall);
     if let Some(synthetic) = record.synthetic_sibling(wall) {

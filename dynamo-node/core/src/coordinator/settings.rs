@@ -9,7 +9,7 @@ use shared::wire::update::Convergent;
 use crate::state::ClusterState;
 use crate::state::quorums::Quorums;
 
-/// What a request goes by.
+/// The effective settings of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Settings {
     pub(super) quorums: Quorums,
@@ -21,7 +21,7 @@ pub(super) struct Settings {
     pub(super) siblings_max: u32,
 }
 
-/// What a request says itself.
+/// The settings that a request specifies itself.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Own {
     pub(super) r: Option<u8>,
@@ -37,7 +37,7 @@ impl From<Convergent> for Own {
 }
 
 impl Settings {
-    /// Resolves them; r or w out of range and an unknown bucket are refused.
+    /// Resolves the settings. Fails if the bucket is unknown, or R or W is out of range.
     pub(super) fn of(state: &ClusterState, bucket: BucketId, own: Own) -> Result<Self, Failure> {
         let bucket: &Bucket = state.buckets.get(&bucket).ok_or(Failure::UnknownBucket)?;
         Ok(Self {

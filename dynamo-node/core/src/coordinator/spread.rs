@@ -13,14 +13,14 @@ use crate::state::quorums::Quorums;
 use crate::tally::{Tallies, Verdict};
 use crate::view::View;
 
-/// How a write is to be spread.
+/// The replication options of a write.
 #[derive(Debug, Clone, Copy)]
 #[expect(clippy::struct_excessive_bools, reason = "two are flaws for the simulator")]
 pub(super) struct Manner {
     pub(super) me: NodeId,
     pub(super) quorums: Quorums,
-    /// Whether a node is involved that has only begun to join. It may be dismissed while it is away, and what it alone had would
-    /// go with it. So the write needs at least the smallest configured W, whatever its client asks for.
+    /// Whether a joining node takes part. It may be dismissed while unreachable, losing data that only it
+    /// holds. So the write needs at least the minimum configured W, whatever the client requested.
     pub(super) has_joiner: bool,
     pub(super) strict: bool,
     pub(super) counts_joiners: bool,
@@ -40,27 +40,27 @@ impl Manner {
     }
 }
 
-/// Where one write has gone.
+/// The replication state of one write.
 #[derive(Debug)]
 pub(super) struct Spread {
     manner: Manner,
     pub(super) list: PreferenceList,
     tallies: Tallies,
-    /// Who was sent the record, and for whom they stand in.
+    /// The nodes that were sent the record. A fallback maps to the owner that it covers.
     asked: BTreeMap<NodeId, Option<NodeId>>,
-    /// Who has confirmed, for which owner.
+    /// The nodes that have acknowledged, and the owner that each counts for.
     confirmed: BTreeMap<NodeId, NodeId>,
-    /// Owners that have the write, or for whom somebody keeps it.
+    /// Owners that have the write or a hint for it.
     covered: BTreeSet<NodeId>,
-    /// Who answered that the partition is placed otherwise there.
+    /// Nodes to retry after a placement or epoch mismatch.
     misplaced: BTreeSet<NodeId>,
-    /// Who did not take it, or could not be asked.
+    /// Nodes that rejected the write or became unreachable.
     refused: BTreeSet<NodeId>,
 }
 
 impl Spread {
-    /// Decides who is sent the record: the first reachable nodes, and owners that may still answer. Refuses beforehand what
-    /// cannot reach its quorum.
+    /// Chooses the targets: the first reachable nodes, plus owners that are only suspect. Fails up front if
+    /// they cannot form a quorum.
     pub(super) fn choose(view: View<'_>, list: PreferenceList, manner: Manner) -> Result<Self, Failure> {
         let mut targets = targets(view, &list, manner);
         if !list.readers.contains(&manner.me) {
@@ -89,8 +89,8 @@ impl Spread {
         }
     }
 
-    /// The partition is placed otherwise by now: what is confirmed counts where it belongs, and new owners are awaited.
-    /// Returns whom to send the record to.
+    /// Switches to a new placement: recounts the acknowledgements against its lists, and awaits its new
+    /// owners. Returns the targets to send the record to.
     pub(super) fn move_to(&mut self, view: View<'_>, list: PreferenceList) -> Vec<Target> {
         let before = std::mem::replace(self, Self::empty(view, list, self.manner));
         self.covered = before.covered;
@@ -116,7 +116,7 @@ impl Spread {
         again.into_iter().chain(new).filter(|target| target.node != self.manner.me).collect()
     }
 
-    /// Who was asked, this node included.
+    /// All targets, including this node.
     pub(super) fn targets(&self) -> impl Iterator<Item = Target> + '_ {
         self.asked.iter().map(|(&node, &stands_in_for)| Target { node, stands_in_for })
     }
@@ -127,37 +127,36 @@ impl Spread {
             .filter(|target| self.tallies.awaits(target.node) && !self.misplaced.contains(&target.node))
     }
 
-    /// For whom this node stands in.
+    /// The owner that this node covers as a fallback.
     pub(super) fn own_ward(&self) -> Option<NodeId> {
         self.ward_of(self.manner.me)
     }
 
-    /// For whom a node that was asked stands in.
+    /// The owner that a target covers as a fallback.
     pub(super) fn ward_of(&self, node: NodeId) -> Option<NodeId> {
         self.asked.get(&node).copied().flatten()
     }
 
-    /// Whether somebody was asked to stand in for an owner, and has not refused.
+    /// Whether an owner has a fallback that has not failed.
     pub(super) fn is_stood_for(&self, owner: NodeId) -> bool {
         self.asked.iter().any(|(node, ward)| *ward == Some(owner) && !self.refused.contains(node))
     }
 
-    /// Somebody keeps it for an owner, or knows that it has it.
+    /// Marks an owner as needing no further hint.
     pub(super) fn cover(&mut self, owner: NodeId) {
         self.covered.insert(owner);
     }
 
-    /// Owners that have it, or for whom somebody keeps it.
     pub(super) fn covered(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.covered.iter().copied()
     }
 
-    /// Owners that nobody has confirmed for.
+    /// Owners that have neither the write nor a hint for it.
     pub(super) fn uncovered(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.list.holders.iter().copied().filter(|owner| !self.covered.contains(owner))
     }
 
-    /// A node has it, as the owner or for one. True if that counted.
+    /// Records an acknowledgement from an owner or fallback. Returns whether it counted.
     pub(super) fn confirm(&mut self, from: NodeId, stands_in_for: Option<NodeId>) -> bool {
         let Some(&ward) = self.asked.get(&from) else { return false };
         self.misplaced.remove(&from);
@@ -172,7 +171,7 @@ impl Spread {
         self.tallies.count(from, owner)
     }
 
-    /// For how many owners only somebody who stands in for them has confirmed.
+    /// The number of owners for which only a fallback has acknowledged.
     pub(super) fn fallbacks(&self) -> usize {
         let mut owners = BTreeSet::default();
         self.confirmed
@@ -181,26 +180,26 @@ impl Spread {
             .count()
     }
 
-    /// A node will not confirm.
+    /// Marks a node as failed.
     pub(super) fn discount(&mut self, node: NodeId) {
         self.misplaced.remove(&node);
         self.refused.insert(node);
         self.tallies.discount(node);
     }
 
-    /// A node places the partition otherwise: it is asked again. False if it was not asked.
+    /// Marks a node for a retry. Returns false if it is not awaited, or is already marked.
     pub(super) fn misplace(&mut self, node: NodeId) -> bool {
         let is_asked = self.asked.contains_key(&node) && !self.confirmed.contains_key(&node);
         is_asked && self.misplaced.insert(node)
     }
 
-    /// Those that are to be asked again; taken out.
+    /// Takes the targets that are marked for a retry.
     pub(super) fn take_misplaced(&mut self) -> Vec<Target> {
         let misplaced = std::mem::take(&mut self.misplaced);
         misplaced.iter().filter_map(|&node| self.target_of(node)).collect()
     }
 
-    /// Further fallbacks, one for each owner that has not confirmed and will not soon.
+    /// Adds a fallback for each uncovered owner that has failed or is late.
     pub(super) fn more_fallbacks(&mut self, view: View<'_>, is_slow: bool) -> Vec<Target> {
         if self.manner.strict || self.tallies.verdict() == Verdict::Reached {
             return Vec::new();
@@ -211,7 +210,7 @@ impl Spread {
                 && (is_slow || !self.tallies.awaits(*owner))
         };
         let owners: Vec<NodeId> = self.list.holders.iter().copied().filter(wants).collect();
-        // Who was asked to stand in for an owner that has it by now can do so for another.
+        // A fallback whose owner has since acknowledged can cover another.
         let is_idle = |node: NodeId| match self.asked.get(&node) {
             None => true,
             Some(Some(ward)) => {
@@ -230,17 +229,16 @@ impl Spread {
         more
     }
 
-    /// How many have confirmed, in the list that is furthest from its quorum.
+    /// The acknowledgements in the list that is furthest from its quorum.
     pub(super) fn reached(&self) -> u8 {
         self.tallies.reached()
     }
 
-    /// How many are wanted of that list.
+    /// The W of that list.
     pub(super) fn needed(&self) -> u8 {
         self.tallies.needed()
     }
 
-    /// Where the quorum stands.
     pub(super) fn verdict(&self) -> Verdict {
         self.tallies.verdict()
     }
@@ -274,19 +272,18 @@ fn targets(view: View<'_>, list: &PreferenceList, manner: Manner) -> SmallVec<[T
     targets
 }
 
-/// Whether a node can be sent a write: it answers, and holds the partition or can keep something for those who do.
+/// Whether a node can accept the write: it is up, and is an owner or may store hints.
 fn can_take(view: View<'_>, list: &PreferenceList, node: NodeId) -> bool {
     let keeps_hints = || !view.state().is_leaving(node) && (node != view.members.me || has_heard(view, list));
     view.members.is_up(node) && (list.holders.contains(&node) || keeps_hints())
 }
 
-/// Whether this node knows how far the partition was reaped, so that it may keep something of it for others.
+/// Whether this node knows the partition's purge epoch, which it needs to store hints.
 fn has_heard(view: View<'_>, list: &PreferenceList) -> bool {
     !view.members.unheard.contains(list.partition)
 }
 
-/// A coordinator that no reader's list has stands in for an absent owner itself: a fallback mints, since no owner can be
-/// reached.
+/// Makes a coordinator that is not an owner one of the fallbacks. This is allowed only if no owner is up.
 fn take_a_place(
     view: View<'_>,
     list: &PreferenceList,
@@ -295,7 +292,7 @@ fn take_a_place(
 ) -> Result<(), Failure> {
     let needed = manner.w(view.state(), &list.readers);
     let refused = Failure::QuorumNotMet { needed, reached: 0, uncompared: 0 };
-    // A new owner coordinates only once it is complete, and an old one no more.
+    // During a move, an incoming owner may not coordinate yet, and an outgoing one no longer.
     let keeps_nothing = !view.state().may_mint_for_others(manner.me) || !has_heard(view, list);
     let is_barred = list.holders.contains(&manner.me) || keeps_nothing;
     if manner.strict || is_barred || list.readers.iter().any(|&owner| view.members.is_up(owner)) {

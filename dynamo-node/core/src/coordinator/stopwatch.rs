@@ -10,7 +10,7 @@ use crate::row::Row;
 use crate::tally::Verdict;
 use crate::time::Instant;
 
-/// When an operation began, and how many answers have counted.
+/// An operation's start time and number of counted responses.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Stopwatch {
     kind: Kind,
@@ -20,12 +20,11 @@ pub(super) struct Stopwatch {
 }
 
 impl Stopwatch {
-    /// It begins now.
     pub(super) fn start(cx: &Context<'_>, kind: Kind) -> Self {
         Self { kind, began: cx.now.monotonic, counted: 0, is_decided: false }
     }
 
-    /// A replica's answer counted, and the quorum stands like this since.
+    /// Records a response that counted. `verdict` is the quorum's state after it.
     pub(super) fn counted(&mut self, cx: &mut Context<'_>, node: NodeId, verdict: Verdict) {
         self.counted = self.counted.saturating_add(1);
         let decided = !self.is_decided && verdict == Verdict::Reached;
@@ -34,7 +33,7 @@ impl Stopwatch {
         cx.measure(Measure::Counted { kind: self.kind, node, rank: self.counted, decided, after_us });
     }
 
-    /// The client is answered.
+    /// Records the response to the client.
     pub(super) fn answered(
         &self,
         cx: &mut Context<'_>,

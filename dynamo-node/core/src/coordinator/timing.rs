@@ -13,7 +13,7 @@ use crate::message::Body;
 use crate::time::Instant;
 use crate::view::View;
 
-/// What a response says about its sender's time.
+/// The timing that a response reports.
 pub(super) fn reported(from: NodeId, body: &Body) -> Timing {
     let mut timing = Timing::default();
     timing.replica = Some(from);
@@ -55,7 +55,7 @@ impl Rounds {
         self.has_sent |= cx.timing.has_sent;
     }
 
-    /// Comes before the operation handles `event`, in case that ends it.
+    /// Call before the operation handles `event`, so that the timing is ready if it responds.
     pub(super) fn before(&mut self, cx: &mut Context<'_>, view: View<'_>, event: &Event) {
         let round_us = self.since.map_or(0, |since| micros_between(since, cx.now.monotonic));
         let mut timing = cx.timing.reported.take().unwrap_or_default();
@@ -70,12 +70,12 @@ impl Rounds {
         cx.timing = Observed { so_far: Some(timing), ..Observed::default() };
     }
 
-    /// How much of the operation's time is distance, if this event ends it.
+    /// The operation's time on far links, up to the current event.
     pub(super) fn distance_ms(&self) -> u64 {
         self.distance_ms + self.link_ms
     }
 
-    /// Comes after it. A retransmission on a timer starts no round.
+    /// Call after the operation has handled the event. A resend on a timer starts no round.
     pub(super) fn after(&mut self, cx: &mut Context<'_>) {
         self.has_sent |= cx.timing.has_sent;
         if let Some(timing) = cx.timing.so_far.take().filter(|timing| timing.replica.is_some())

@@ -20,8 +20,7 @@ use crate::time::{Instant, Now};
 use crate::version::Dot;
 use crate::view::View;
 
-/// How many events an account has room for: a request that lasts long beside nodes which are asked over and over says the same
-/// many times.
+/// The maximum events in a trace. A long request with many retries would only repeat itself.
 pub(super) const EVENTS_MAX: usize = 512;
 
 /// The log of a request; empty unless it is traced.
@@ -32,24 +31,24 @@ pub(super) struct Log(Option<Box<Account>>);
 struct Account {
     began: Instant,
     events: Vec<TraceEvent>,
-    /// Who waits for it, and what a client would have been told, since that is known.
+    /// The caller and the result, once the result is known.
     end: Option<(Caller, Result<TracedAnswer, Failure>)>,
 }
 
-/// What a replica has answered to a read, and what that was worth.
+/// A replica's response to a read, and how it was counted.
 pub(super) struct Said<'a> {
     pub(super) held: &'a Held,
     pub(super) standing: Standing,
-    /// Whether the coordinator holds the same.
+    /// Whether it equals the coordinator's record.
     pub(super) same: bool,
-    /// Whether it counted.
+    /// Whether it counted towards R.
     pub(super) counts: bool,
-    /// Whether its store was brought back from a copy.
+    /// Whether the replica's store was restored from a copy.
     pub(super) is_outdated: bool,
 }
 
 impl Log {
-    /// What is to be done, and the log to keep of it.
+    /// Unwraps a traced request. The log is enabled only if it was traced.
     pub(super) fn of(cx: &Context<'_>, verb: Verb) -> (Verb, Self) {
         match verb {
             Verb::Trace(Traced::Get(get)) => (Verb::Get(get), Self::begun(cx.now)),
@@ -62,29 +61,28 @@ impl Log {
         Self(Some(Box::new(Account { began: now.monotonic, events: Vec::new(), end: None })))
     }
 
-    /// Whether somebody wants it.
     pub(super) fn is_kept(&self) -> bool {
         self.0.is_some()
     }
 
-    /// Takes the events so far, for a trace that has its own form.
+    /// Takes the events so far, for an update's trace.
     pub(super) fn take_events(&mut self) -> Vec<TraceEvent> {
         self.0.as_mut().map(|account| std::mem::take(&mut account.events)).unwrap_or_default()
     }
 
-    /// A node was asked, or sent the record.
+    /// Records that a read or write was sent to a node.
     pub(super) fn asked(&mut self, now: Now, node: NodeId, stands_in_for: Option<NodeId>) {
         self.note(now, node, || TraceStep::Asked { stands_in_for });
     }
 
-    /// Owners that are down are not asked.
+    /// Records the owners that were skipped because they are down.
     pub(super) fn absent(&mut self, now: Now, view: View<'_>, owners: &[NodeId]) {
         for &owner in owners.iter().filter(|&&owner| !view.members.is_not_down(owner)) {
             self.failed(now, owner, &"down; not contacted");
         }
     }
 
-    /// A replica has answered a read.
+    /// Records a replica's response to a read.
     pub(super) fn answered(&mut self, now: Now, view: View<'_>, node: NodeId, said: &Said<'_>) {
         let Some(account) = self.0.as_deref() else { return };
         let (clock, dots) = match said.held {
@@ -104,7 +102,7 @@ impl Log {
         self.note(now, node, || TraceStep::Answered { clock, dots, same, counts, note });
     }
 
-    /// The write is applied here, under this dot; `None`: it was known already.
+    /// Records the local write. `dot` is `None` for a duplicate.
     pub(super) fn minted(&mut self, now: Now, view: View<'_>, dot: Option<Dot>, record: &Record) {
         self.note(now, view.members.me, || TraceStep::Minted {
             dot: dot.map(|dot| {
@@ -115,7 +113,7 @@ impl Log {
         });
     }
 
-    /// A node has the record.
+    /// Records an acknowledgement.
     pub(super) fn stored(
         &mut self,
         now: Now,
@@ -127,19 +125,18 @@ impl Log {
         self.note(now, node, || TraceStep::Stored { stands_in_for, durability, counts });
     }
 
-    /// A node has refused or failed.
     pub(super) fn failed(&mut self, now: Now, node: NodeId, reason: &dyn fmt::Display) {
         self.note(now, node, || TraceStep::Failed { reason: reason.to_string() });
     }
 
-    /// A node is not counted on any more; worth a word if its answer is awaited.
+    /// Records that a node became unreachable, if its response is outstanding.
     pub(super) fn unreachable(&mut self, now: Now, node: NodeId) {
         if self.0.as_deref().is_some_and(|account| account.awaits(node)) {
             self.failed(now, node, &"became unreachable");
         }
     }
 
-    /// Those who were asked and are not waited for any longer.
+    /// Records a timeout for every outstanding response.
     pub(super) fn silent(&mut self, now: Now) {
         let Some(account) = self.0.as_deref() else { return };
         let mut asked: Vec<NodeId> = account.events.iter().map(|event| event.node).collect();
@@ -149,17 +146,17 @@ impl Log {
         asked.into_iter().for_each(|node| self.failed(now, node, &"no response"));
     }
 
-    /// An owner that held less is sent what the others hold.
+    /// Records a read repair.
     pub(super) fn repaired(&mut self, now: Now, owner: NodeId) {
         self.note(now, owner, || TraceStep::Repaired);
     }
 
-    /// A hint is kept for an owner.
+    /// Records that a hint was stored.
     pub(super) fn hinted(&mut self, now: Now, owner: NodeId) {
         self.note(now, owner, || TraceStep::Hinted);
     }
 
-    /// The client is answered; whoever traces has to wait for the rest.
+    /// Responds to an untraced request. For a traced one, saves the result until the trace is complete.
     pub(super) fn answer(
         &mut self,
         cx: &mut Context<'_>,
@@ -186,7 +183,7 @@ impl Log {
         }
     }
 
-    /// Nothing is left to tell, or no time to wait for it: whoever traces is told.
+    /// Sends the trace, if the request is traced and has its result.
     pub(super) fn tell(&mut self, cx: &mut Context<'_>, view: View<'_>, owners: &[NodeId], needed: u8) {
         if self.0.as_deref().is_none_or(|account| account.end.is_none()) {
             return;
@@ -199,7 +196,7 @@ impl Log {
         cx.answer(caller, view.state().version, Ok(Answer::Traced(Box::new(trace))));
     }
 
-    /// Who waits for the account, if the client would have been answered already.
+    /// The caller that is waiting for the trace, once the result is known.
     pub(super) fn into_caller(self) -> Option<Caller> {
         self.0.and_then(|account| account.end).map(|(caller, _)| caller)
     }
@@ -214,7 +211,7 @@ impl Log {
 }
 
 impl Account {
-    /// Whether the last that is known of a node is that it was asked.
+    /// Whether a node's latest request is unanswered.
     fn awaits(&self, node: NodeId) -> bool {
         let of_node = self.events.iter().rev().filter(|event| event.node == node);
         let mut told = of_node.filter_map(|event| match event.step {
@@ -225,7 +222,7 @@ impl Account {
         told.next().unwrap_or(false)
     }
 
-    /// What a node has answered last: its clock and its dots.
+    /// The clock and dots in a node's latest response.
     fn holds(&self, node: NodeId) -> (Vec<ClockEntry>, Vec<ClockEntry>) {
         let of_node = self.events.iter().rev().filter(|event| event.node == node);
         let mut held = of_node.filter_map(|event| match &event.step {
@@ -236,8 +233,8 @@ impl Account {
     }
 }
 
-/// Answers a traced request that was not begun. Too few nodes in reach is something to give an account of: who is down. What is
-/// wrong with the request itself is said as ever.
+/// Fails a traced request that could not start. A missing quorum yields a trace that shows which owners are
+/// down. Other failures are returned as they are.
 pub(super) fn refuse(
     cx: &mut Context<'_>,
     view: View<'_>,

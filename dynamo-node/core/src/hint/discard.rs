@@ -14,12 +14,12 @@ use crate::tally::{Tallies, Verdict};
 use crate::time::Now;
 use crate::view::View;
 
-/// One giving up, as it is shown.
+/// The progress of one `hint drop`.
 #[derive(Debug, Clone)]
 pub(super) struct Discard(HintDrop);
 
 impl Discard {
-    /// Begins, unless its owner is there: what is kept for it is on its way home.
+    /// Starts dropping an owner's hints. Fails if the owner is up, since they are then being delivered.
     pub(super) fn begin(
         cx: &Context<'_>,
         view: View<'_>,
@@ -42,12 +42,13 @@ impl Discard {
         }))
     }
 
-    /// Whether nothing is to be confirmed.
+    /// Whether hints are deleted without being replicated first.
     pub(super) fn accepts_loss(&self) -> bool {
         self.0.accepts_loss
     }
 
-    /// Who has to confirm a record of this row, and how many of them; `None`: too few answer, and it stays.
+    /// The other owners that must acknowledge this row, and their quorum. `None`: too few are up, so the hint
+    /// is kept.
     pub(super) fn confirmers(&mut self, view: View<'_>, row: &Row) -> Option<(Vec<NodeId>, Tallies)> {
         let (list, state) = (view.preference_list(row), view.state());
         let answers = |node: &NodeId| *node != self.0.owner && view.members.is_up(*node);
@@ -63,12 +64,12 @@ impl Discard {
         Some((others, tallies))
     }
 
-    /// One more is forgotten.
+    /// Counts one deleted hint.
     pub(super) fn forgot(&mut self) {
         self.0.forgotten += 1;
     }
 
-    /// It is over; `left` were sent and not confirmed.
+    /// Marks the drop as finished. `left` hints were attempted but remain.
     pub(super) fn end(&mut self, now: Now, left: usize, reason: Option<&str>) {
         self.0.ended_ms = Some(now.wall.0);
         self.0.stays += left as u64;
@@ -77,7 +78,6 @@ impl Discard {
         }
     }
 
-    /// As it is shown.
     pub(super) fn shown(&self) -> &HintDrop {
         &self.0
     }

@@ -26,78 +26,79 @@ use crate::tally::{Tallies, Verdict};
 use crate::time::{Instant, Now};
 use crate::view::View;
 
-/// How many pages may be on their way, so that reading, sending and syncing overlap. A distant link adds what it
-/// holds, up to the maximum.
+/// The pages in flight, so that reading, sending and syncing overlap. A far link widens the window, up to the
+/// maximum.
 const PAGES_IN_FLIGHT: usize = 4;
 const PAGES_IN_FLIGHT_MAX: usize = 64;
 
-/// No further page is read while so many bytes are unconfirmed. The maximum is the window of a QUIC stream.
+/// No further page is read while this many bytes are unacknowledged. The maximum is the window of a QUIC
+/// stream.
 const BYTES_IN_FLIGHT: usize = 2 << 20;
 const BYTES_IN_FLIGHT_MAX: usize = 8 << 20;
 
-/// One record on its way.
+/// One hint in flight.
 #[derive(Debug)]
 struct Delivery {
     row: Row,
     hash: RecordHash,
     bytes: usize,
     tallies: Tallies,
-    /// Who was sent it to keep it for another, and for whom.
+    /// The fallbacks among the targets, and the owner that each covers.
     wards: BTreeMap<NodeId, NodeId>,
     is_rerouted: bool,
 }
 
-/// Where a record is to go.
+/// Where to send a hint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Route {
-    /// To the owner that it was kept for.
+    /// To the owner that it was stored for.
     Home,
-    /// To whoever owns the row now.
+    /// To the row's current owners.
     PresentOwners,
-    /// Nowhere yet: its owner is away.
+    /// Nowhere yet, because its owner is unreachable.
     Stays,
 }
 
-/// What becomes of a record.
+/// What to do with a hint.
 #[derive(Debug)]
 enum Destined {
-    /// These have to sync it, and then it is forgotten.
+    /// Send it, and delete it once enough targets have synced it.
     For(Vec<Target>, Tallies),
-    /// Nobody wants it.
+    /// Delete it without sending it.
     Forgotten,
-    /// It stays here.
     Stays,
 }
 
-/// One delivery under way.
+/// One pass over the hints for one owner.
 #[derive(Debug)]
 pub(super) struct Handoff {
     owner: NodeId,
     partitions: Partitions,
-    /// Read on after this row: a queue that is taken from its front keeps a cursor, or it walks over its own deletions.
+    /// The row to resume after. Reading from the front each time would scan the tombstones of delivered
+    /// hints.
     cursor: Option<Row>,
-    /// Sent, not yet confirmed.
+    /// Sent but not yet acknowledged.
     sent: BTreeMap<OpId, Delivery>,
-    /// How many bytes their values have.
+    /// The total value size of `sent`.
     pub(super) bytes_sent: usize,
     records_in_transit: InTransit,
     bytes_in_transit: InTransit,
-    /// Confirmed, or not to be read, and not yet forgotten.
+    /// Hints whose deletion is pending in the store.
     forgetting: BTreeSet<Row>,
-    /// Those that could not be read, and are not known to be gone.
+    /// Unreadable hints that have not been deleted.
     unreadable: BTreeSet<Row>,
     is_reading: bool,
-    /// Nothing was kept after the cursor when it was last read.
+    /// Whether the last read found no hints after the cursor.
     pub(super) is_at_end: bool,
-    /// Whether something was sent that was read too early, and has to go once more.
+    /// Whether a hint was rejected for its purge epoch, so that another pass is needed.
     pub(super) met_outdated: bool,
-    /// How many were confirmed.
+    /// The number of acknowledged hints.
     pub(super) delivered: u64,
-    /// How many stay although this node is to go, since too few others could take them.
+    /// The number of hints that this leaving node must keep, because too few nodes can take them.
     pub(super) untaken: u64,
-    /// When anything last moved.
+    /// The time of the last progress.
     pub(super) moved: Instant,
-    /// `Some`: what is kept is given up, rather than brought home.
+    /// Set if the hints are being dropped instead of delivered.
     discard: Option<Discard>,
 }
 
@@ -131,7 +132,6 @@ impl Handoff {
         handoff
     }
 
-    /// Reads the next page.
     pub(super) fn read_on(&mut self, cx: &mut Context<'_>) {
         self.is_reading = true;
         let (owner, after, limit) =
@@ -140,7 +140,7 @@ impl Handoff {
         cx.query(query, Pending::Handoff(HandoffStep::Page { owner: self.owner }));
     }
 
-    /// Whether nothing is awaited.
+    /// Whether no read, acknowledgement or deletion is outstanding.
     pub(super) fn is_idle(&self) -> bool {
         !self.is_reading && self.sent.is_empty() && self.forgetting.is_empty()
     }
@@ -185,7 +185,8 @@ impl Handoff {
             let (encoded, durability) = (Encoded::of(&record), Durability::Synced);
             let hash = encoded.hash();
             self.sent.insert(op, Delivery { row: row.clone(), hash, bytes, tallies, wards, is_rerouted });
-            // This spares the owner encoding and hashing it. Release 0.1 takes no record in this form.
+            // This saves the owner from encoding and hashing the record. Release 0.1 does not accept
+            // pre-encoded records.
             if !is_rerouted && self.owner != cx.me.node && view.state().protocol > Protocol::FIRST {
                 let replicate = ReplicateEncoded { op, row, epoch, encoded, durability, stamped };
                 cx.send(self.owner, Body::ReplicateEncoded(replicate));
@@ -207,8 +208,8 @@ impl Handoff {
         }
     }
 
-    /// What cannot be read cannot go home, and is refilled from the owners. A mark goes all the same; a record stays until then, unless
-    /// its loss is accepted.
+    /// Skips an unreadable hint, and has it repaired from the owners. A mark is deleted anyway. A full hint
+    /// is kept until the repair, unless its loss is accepted.
     fn pass_over(&mut self, cx: &mut Context<'_>, view: View<'_>, row: Row) {
         cx.damaged.push(row.clone());
         self.unreadable.insert(row.clone());
@@ -216,10 +217,9 @@ impl Handoff {
         self.forget_by(cx, view, row, OpKind::ForgetUnreadable { owner: self.owner, accepts_loss });
     }
 
-    /// What becomes of one row.
     fn destined(&mut self, cx: &Context<'_>, view: View<'_>, row: &Row) -> Destined {
         if view.is_retired(row) {
-            // Its bucket was deleted: there is nobody to take it in.
+            // The bucket was deleted.
             return Destined::Forgotten;
         }
         if let Some(discard) = &mut self.discard {
@@ -266,11 +266,11 @@ impl Handoff {
         cx.send(target, Body::Replicate(replicate));
     }
 
-    /// What was sent was read too early for a reaping: it is found again by the next delivery. Gives its row.
+    /// Handles a hint that was rejected for its purge epoch, and returns its row. The next pass resends it.
     pub(super) fn outdated(&mut self, now: Instant, op: OpId) -> Option<Row> {
         self.moved = now;
         if self.discard.is_some() {
-            // It counts as left.
+            // Leave it in `sent`, so that it is reported as remaining.
             return self.sent.get(&op).map(|delivery| delivery.row.clone());
         }
         self.met_outdated = true;
@@ -281,12 +281,13 @@ impl Handoff {
         self.sent.remove(&op).inspect(|delivery| self.bytes_sent -= delivery.bytes)
     }
 
-    /// Whether an operation is one of this delivery.
+    /// Whether `op` belongs to this handoff.
     pub(super) fn is_delivering(&self, op: OpId) -> bool {
         self.sent.contains_key(&op)
     }
 
-    /// A node has synced it: when enough have, it is forgotten here, if it is still what was sent (rule P8).
+    /// Counts an acknowledgement. At the quorum, deletes the hint unless it has changed since it was sent
+    /// (rule P8).
     pub(super) fn confirmed(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, op: OpId) {
         let Some(delivery) = self.sent.get_mut(&op) else { return };
         self.moved = cx.now.monotonic;
@@ -304,7 +305,7 @@ impl Handoff {
         }
     }
 
-    /// The store has dealt with it: it was forgotten, or something newer stays.
+    /// Handles a completed conditional delete. `is_gone` is false if the hint was kept.
     pub(super) fn forgotten(&mut self, row: &Row, is_gone: bool) {
         self.forgetting.remove(row);
         if is_gone {
@@ -315,12 +316,11 @@ impl Handoff {
         }
     }
 
-    /// What is given up, if that is what this is.
     pub(super) fn discard(&self) -> Option<&Discard> {
         self.discard.as_ref()
     }
 
-    /// It is over. `reason`: why it is before everything was looked at.
+    /// Ends the handoff, and returns the result if it was a drop. `reason` explains an early end.
     pub(super) fn into_given_up(self, now: Now, reason: Option<&str>) -> Option<Discard> {
         let left = self.sent.len() + self.forgetting.union(&self.unreadable).count();
         let unreadable = "some hints are corrupt and can only be dropped by accepting their loss";
@@ -342,12 +342,11 @@ impl Handoff {
     }
 }
 
-/// A node that is to take a record as its owner.
 fn as_owner(node: NodeId) -> Target {
     Target { node, stands_in_for: None }
 }
 
-/// Who can take a record from a node that leaves: the owners, and for each that is down somebody who keeps it for that one.
+/// The targets for a leaving node's hint: the owners, with a fallback for each that is down.
 fn takers(view: View<'_>, list: &PreferenceList, me: NodeId) -> Vec<Target> {
     let (state, members) = (view.state(), view.members);
     let takes = |node: NodeId| {
@@ -364,7 +363,7 @@ fn route(cx: &Context<'_>, view: View<'_>, row: &Row, owner: NodeId) -> Route {
     if is_holder && view.members.is_up(owner) {
         return Route::Home;
     }
-    // Who leaves keeps what is for an owner that is away as long as it can: while it holds the row itself.
+    // A leaving node keeps hints for an unreachable owner as long as it holds the row itself.
     let cannot_keep = state.is_leaving(cx.me.node) && !view.is_holder(row, cx.me.node);
     if !is_holder || cannot_keep { Route::PresentOwners } else { Route::Stays }
 }

@@ -27,40 +27,41 @@ use crate::view::View;
 use discard::Discard;
 use handoff::Handoff;
 
-/// All deliveries.
+/// The hinted handoff state of a node.
 #[derive(Debug, Default)]
 pub(crate) struct Hints {
-    /// Owners for whom something is, or may be, kept here.
+    /// Owners for which this node may hold hints.
     owed: BTreeSet<NodeId>,
     handoffs: BTreeMap<NodeId, Handoff>,
-    /// For how long to wait for each owner to confirm.
+    /// Per-owner acknowledgement timeouts.
     backoff: Backoff,
-    /// Owners that have returned, until a delivery to them ends.
+    /// Owners that are up again, until their first handoff ends.
     returned: BTreeSet<NodeId>,
-    /// Members that want to hear when nothing is kept for them any more.
+    /// Members to notify when no hints for them remain.
     asked: BTreeSet<NodeId>,
-    /// With which ring, and how many deleted buckets, everything kept for an owner was last looked through.
+    /// The result of [`routes_by`] at each owner's last complete pass.
     looked_through: BTreeMap<NodeId, (u64, usize)>,
-    /// How much is kept here, by a look that was begun after the state in force came into it; `None`: not looked yet, or more was
-    /// kept since.
+    /// The total number of hints, counted under the current metadata. `None`: not counted yet, or hints were
+    /// added since.
     count: Option<u64>,
-    /// How much of what is kept for each owner nobody could take when it was last looked through, if this node is to go.
+    /// On a leaving node, the hints per owner that the last pass could not hand off.
     untaken: BTreeMap<NodeId, u64>,
-    /// How many hints this node had ever begun to keep when the look was begun.
+    /// The `hints_kept` counter when the last count started.
     begun_by_then: u64,
-    /// Whether the look that is under way was begun before that.
+    /// Whether the running count started before the last metadata change.
     is_old_look: bool,
     looked_at: Option<Instant>,
     is_looking: bool,
-    /// Since when something has been kept for whom, without a break; and whether it was there at the start.
+    /// Since when each owner has continuously had hints here, and whether they predate this node's start.
     kept_since: BTreeMap<NodeId, (Instant, bool)>,
-    /// What administrators have had given up, for each owner the last time.
+    /// The last finished `hint drop` for each owner.
     given_up: BTreeMap<NodeId, Discard>,
     has_looked: bool,
 }
 
 impl Hints {
-    /// Looks for whom something is kept: after a start, nothing else says so (riak_kv #847).
+    /// Asks the store for its hint counts. After a start, nothing else would reveal the stored hints (riak_kv
+    /// #847).
     pub(crate) fn look(&mut self, cx: &mut Context<'_>) {
         self.looked_at = Some(cx.now.monotonic);
         if !self.is_looking {
@@ -70,13 +71,13 @@ impl Hints {
         }
     }
 
-    /// A member asks whether anything is kept for it.
+    /// Handles a member's query for the number of its hints.
     pub(crate) fn asked_by(&mut self, cx: &mut Context<'_>, member: NodeId) {
         self.asked.insert(member);
         self.look(cx);
     }
 
-    /// The store has read, or forgotten.
+    /// Handles a completed store operation.
     pub(crate) fn applied(
         &mut self,
         cx: &mut Context<'_>,
@@ -88,7 +89,7 @@ impl Hints {
             (HandoffStep::Owners, Outcome::Query(Found::HintedOwners(owners))) => {
                 self.found(cx, view, &owners);
             }
-            // It may not have been there yet when the store was asked.
+            // The last count may have missed this hint.
             (HandoffStep::Kept, _) => self.recount(),
             (HandoffStep::Page { owner }, Outcome::Query(Found::Hints(hints))) => {
                 if let Some(handoff) = self.handoffs.get_mut(&owner) {
@@ -112,7 +113,7 @@ impl Hints {
         }
     }
 
-    /// The store could not; the delivery is begun again later.
+    /// Handles a store failure. The handoff is retried later.
     pub(crate) fn failed(&mut self, now: Now, step: &HandoffStep) {
         match step {
             HandoffStep::Owners => self.is_looking = false,
@@ -125,14 +126,14 @@ impl Hints {
         }
     }
 
-    /// A delivery is over, or is begun again later. `reason`: why it is before everything was looked at.
+    /// Removes an owner's handoff. `reason` explains an early end.
     fn end(&mut self, now: Now, owner: NodeId, reason: Option<&str>) {
         self.returned.remove(&owner);
         let given_up = self.handoffs.remove(&owner).and_then(|handoff| handoff.into_given_up(now, reason));
         self.given_up.extend(given_up.map(|given_up| (owner, given_up)));
     }
 
-    /// A node has synced what was delivered under this operation. True if it was one of ours.
+    /// Handles an acknowledgement. Returns whether it was a synced one for a handoff.
     pub(crate) fn stored(
         &mut self,
         cx: &mut Context<'_>,
@@ -147,8 +148,8 @@ impl Hints {
         true
     }
 
-    /// Whoever was sent this stands at a later reap epoch than it was read in: it is read and sent again from there, if this store
-    /// can follow; if not, it was brought back from a copy, and finds that out. True if it was one of ours.
+    /// Handles a rejection by a node at a later purge epoch. The store advances and the hint is resent,
+    /// unless the store turns out to be a restored copy. Returns whether `op` belongs to a handoff.
     pub(crate) fn outdated(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId, raised: u64) -> bool {
         let delivering = self.handoffs.iter_mut().find(|(_, handoff)| handoff.is_delivering(op));
         let Some((&owner, handoff)) = delivering else { return false };
@@ -159,7 +160,7 @@ impl Hints {
         true
     }
 
-    /// This node has synced what it had kept for an owner that is none any more.
+    /// Counts the local sync of a hint that was rerouted to this node.
     pub(crate) fn synced(
         &mut self,
         cx: &mut Context<'_>,
@@ -173,13 +174,16 @@ impl Hints {
         }
     }
 
-    /// How much is kept here for others, since the state in force came into it; `None`: not known yet, or no longer. `begun`: how
-    /// many hints this node ever began to keep. Who leaves must not go by a look that a hint of its own came after.
+    /// The total number of hints under the current metadata. `None`: unknown or stale.
+    ///
+    /// `begun` is the current `hints_kept` counter. A leaving node must not trust a count that started before
+    /// its latest hint.
     pub(crate) fn count(&self, begun: u64) -> Option<u64> {
         self.count.filter(|_| self.begun_by_then == begun)
     }
 
-    /// Why this node, which is to go, cannot: too few others could take what it keeps. `None` as long as any of it may get away.
+    /// Explains why this node cannot finish leaving: too few nodes can take its hints. `None` while any of
+    /// them may still be handed off.
     pub(crate) fn held_up(&self, view: View<'_>, begun: u64) -> Option<String> {
         let count = self.count(begun).filter(|&count| count > 0 && count == self.untaken.values().sum())?;
         let owners = self.untaken.iter().filter(|(_, untaken)| **untaken > 0);
@@ -191,12 +195,12 @@ impl Hints {
         ))
     }
 
-    /// More may be kept now: what was counted holds no longer.
+    /// Invalidates the count, because hints may have been added.
     pub(crate) fn recount(&mut self) {
         self.count = None;
     }
 
-    /// Another version is in force: whose hints are whose has to be looked at again.
+    /// Recounts after a metadata change, which may reroute hints.
     pub(crate) fn moved(&mut self, cx: &mut Context<'_>) {
         self.count = None;
         self.untaken.clear();
@@ -204,20 +208,21 @@ impl Hints {
         self.look(cx);
     }
 
-    /// An owner is back: how slow it was before says nothing of now.
+    /// Resets the backoff of an owner that is up again.
     pub(crate) fn returned(&mut self, owner: NodeId) {
         self.backoff.succeeded(owner);
         self.returned.insert(owner);
-        // Hints may have been kept since the last look.
+        // Hints may have been stored since the last count.
         self.looked_at = None;
     }
 
-    /// The owners to whom the first delivery since their return is under way. That ends, even if hints keep coming.
+    /// The owners whose first handoff since their return is running. It terminates even if hints keep
+    /// arriving.
     pub(crate) fn on_their_way(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.handoffs.keys().copied().filter(|owner| self.returned.contains(owner))
     }
 
-    /// Begins what can begin, begins again what does not move, and gives up on those that do not answer.
+    /// Aborts stalled handoffs, refreshes the counts, and starts the handoffs that can proceed.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let now = cx.now.monotonic;
         let retry_after_ms = cx.config.retry_after_ms;
@@ -254,9 +259,8 @@ impl Hints {
         self.looked_at.map(|looked| looked.plus_ms(retry_after_ms))
     }
 
-    /// Whether something of what is kept for an owner can go: it is there; or it is no member, or this node is leaving; or
-    /// the ring has changed, or a bucket was deleted, since everything was last looked through, and some of it may be others' by
-    /// now, or nobody's.
+    /// Whether a pass over an owner's hints could deliver or delete any: the owner is up or lost, this node
+    /// is leaving, or the ring or the set of deleted buckets has changed since the last pass.
     fn may_go(&self, view: View<'_>, owner: NodeId, me: NodeId) -> bool {
         let state = view.state();
         view.members.is_up(owner)
@@ -285,7 +289,7 @@ impl Hints {
         }
     }
 
-    /// Reads on, or ends a delivery that has come to the end of what is kept.
+    /// Reads the next page, or ends a handoff that is complete.
     fn go_on(&mut self, cx: &mut Context<'_>, view: View<'_>, owner: NodeId) {
         let Some(handoff) = self.handoffs.get_mut(&owner) else { return };
         if handoff.is_at_end && handoff.is_idle() {
@@ -304,7 +308,7 @@ impl Hints {
                 cx.publish(Notice::HandoffDone { node: owner });
             }
             if delivered_any || !brought_home {
-                // Something may have come behind the cursor meanwhile.
+                // Hints may have been added behind the cursor.
                 self.look(cx);
             }
         } else if handoff.has_space(cx) {
@@ -313,7 +317,8 @@ impl Hints {
     }
 }
 
-/// What decides where the hints of owners that are away may go: the ring's version, and how many buckets were deleted.
+/// The metadata that routing depends on while an owner is down: the ring version and the number of deleted
+/// buckets.
 fn routes_by(state: &ClusterState) -> (u64, usize) {
     (state.ring_version, state.retired.len())
 }

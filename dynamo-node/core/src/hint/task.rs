@@ -13,12 +13,12 @@ use crate::time::Instant;
 use crate::view::View;
 
 impl Hints {
-    /// Whether this module answers it.
+    /// Whether this module handles the request.
     pub(crate) fn is_asked_for(admin: &Admin) -> bool {
         matches!(admin, Admin::SendHints { .. } | Admin::DropHints { .. })
     }
 
-    /// An administrator wants hints sent home, or given up.
+    /// Handles a request to deliver or drop hints.
     pub(crate) fn ask(&mut self, cx: &mut Context<'_>, view: View<'_>, call: CallId, admin: &Admin) {
         let begun = match *admin {
             Admin::SendHints { owner } => {
@@ -33,7 +33,7 @@ impl Hints {
         cx.reply(call, Reply::Admin(begun.map(|()| Done::Begun)));
     }
 
-    /// Looks through everything again, as if nothing had been tried; what is on its way stays there.
+    /// Forces a new pass for one owner or all. Running handoffs are unaffected.
     fn send(&mut self, cx: &mut Context<'_>, owner: Option<NodeId>) {
         self.looked_through.retain(|of, _| owner.is_some_and(|owner| owner != *of));
         self.look(cx);
@@ -59,7 +59,7 @@ impl Hints {
         Ok(())
     }
 
-    /// What is kept here, as the store has just counted it. How many bytes it takes is filled in by whoever holds the store.
+    /// Builds the status from the store's counts. The daemon fills in the sizes.
     pub(crate) fn show(&mut self, now: Instant, owners: &[(NodeId, u64)]) -> HintsView {
         let kept = owners.iter().map(|&(owner, count)| {
             let (since, is_older) = self.kept_since.get(&owner).copied().unwrap_or((now, false));
@@ -80,7 +80,7 @@ impl Hints {
         HintsView { kept: kept.collect(), drops }
     }
 
-    /// Notes for whom something is kept by now. What the first look finds was there before the start.
+    /// Updates the age of each owner's hints. Those in the first count predate this node's start.
     pub(super) fn note_since(&mut self, now: Instant) {
         let is_first = !std::mem::replace(&mut self.has_looked, true);
         self.kept_since.retain(|owner, _| self.owed.contains(owner));

@@ -43,7 +43,7 @@ impl Dead {
         self.after.clone()
     }
 
-    /// How many records are known to wait.
+    /// The number of records known to await purging.
     pub(super) fn count(&self) -> u64 {
         self.previous.len().max(self.current.len()) as u64
     }
@@ -59,8 +59,8 @@ impl Dead {
             || now >= self.previous_ended.plus_ms(grace_ms / PASSES_PER_GRACE_PERIOD)
     }
 
-    /// Returns what may be purged of a page. Parts of records need no grace period: a retry is recognised by what is left, or has
-    /// expired with what it repeats.
+    /// Records a page, and returns the rows that may be purged. Parts of records need no grace period: a
+    /// retry is recognised by the rest of the record, or has expired like its original.
     pub(super) fn looked(&mut self, looked: Looked, now: Instant, grace_ms: u64) -> Vec<Reapable> {
         let Looked { mut rows, next, tracked_max } = looked;
         rows.retain(|reapable| {

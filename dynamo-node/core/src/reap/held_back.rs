@@ -10,23 +10,23 @@ use shared::token::PartitionId;
 
 use crate::time::Instant;
 
-/// The longest wait is so many doublings of the time between two rounds.
+/// The maximum backoff, in doublings of the round interval.
 const DOUBLINGS_MAX: u32 = 5;
 
 #[derive(Debug)]
 struct Wait {
     times: u32,
     until: Instant,
-    /// Who keeps what is in the way, and what that is.
+    /// The blocking node and the reason.
     obstacle: (Option<NodeId>, String),
 }
 
-/// Those partitions, and until when.
+/// The backoff of each blocked partition.
 #[derive(Debug, Default)]
 pub(super) struct HeldBack(BTreeMap<PartitionId, Wait>);
 
 impl HeldBack {
-    /// Leftovers were met: the next attempt comes after a while, twice as long as the last time.
+    /// Doubles a partition's backoff after a round found hints or an old copy.
     pub(super) fn met(
         &mut self,
         partition: PartitionId,
@@ -38,22 +38,21 @@ impl HeldBack {
         self.0.insert(partition, Wait { times, until: now.plus_ms(interval_ms << times), obstacle });
     }
 
-    /// An attempt has met none.
+    /// Clears a partition's backoff.
     pub(super) fn met_nothing(&mut self, partition: PartitionId) {
         self.0.remove(&partition);
     }
 
-    /// Whether a partition is to be left alone.
     pub(super) fn waits(&self, partition: PartitionId, now: Instant) -> bool {
         self.0.get(&partition).is_some_and(|wait| now < wait.until)
     }
 
-    /// Who holds up what.
+    /// The blocking nodes and their reasons.
     pub(super) fn obstacles(&self) -> impl Iterator<Item = &(Option<NodeId>, String)> {
         self.0.values().map(|wait| &wait.obstacle)
     }
 
-    /// Forgets partitions that others lead by now.
+    /// Drops the partitions that this node no longer leads.
     pub(super) fn retain(&mut self, is_led: impl Fn(PartitionId) -> bool) {
         self.0.retain(|&partition, _| is_led(partition));
     }

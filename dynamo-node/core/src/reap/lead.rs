@@ -24,51 +24,50 @@ use crate::store::{Query, Reapable, Reaped};
 use crate::time::Instant;
 use crate::view::View;
 
-/// How often an unanswered question is asked before the reaping is given up.
+/// How many times a request is sent before the round is aborted.
 const ASKED_MAX: u32 = 5;
 
-/// Where it stands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum LeadState {
-    /// A page of what could go is to be looked up.
+    /// Waiting to read a page of candidates.
     Paused,
-    /// It is being looked up.
+    /// Reading that page.
     Find,
-    /// All members are brought to this epoch.
+    /// Step 1: bringing all members to this epoch.
     Gather(u64),
-    /// The owners compare, in this epoch.
+    /// Step 2: the owners compare their records in this epoch.
     Agree(u64),
-    /// All members go to this epoch, the one after that in which it was agreed, and say what lay there.
+    /// Step 3: all members advance to this epoch, and report hints and old copies.
     Raise(u64),
-    /// All members go to this epoch, the one after that.
+    /// Step 4: all members advance to this epoch.
     Confirm(u64),
-    /// The owners let go, all standing at this epoch.
+    /// Step 5: the owners purge in this epoch.
     Go(u64),
     Over,
 }
 
-/// What came of one look.
+/// The purgeable rows of one page.
 #[derive(Debug)]
 pub(super) struct Page {
     pub(super) ripe: Vec<Reapable>,
-    /// Whether it was full, and more may follow.
+    /// Whether the page was full, so that more may follow.
     pub(super) has_more: bool,
 }
 
-/// One reaping.
+/// The leader's state for one round.
 #[derive(Debug)]
 pub(super) struct Lead {
     partition: PartitionId,
     stage: LeadState,
     op: OpId,
-    /// The epoch of the partition's placement.
+    /// The partition's placement version.
     placement: u64,
     rows: Vec<Reapable>,
     /// Whether more garbage follows its last page.
     has_more: bool,
-    /// Who has still to answer.
+    /// The nodes that have yet to respond in this step.
     awaited: BTreeSet<NodeId>,
-    /// Where members stand, as far as they have said.
+    /// The epochs that members have reported.
     stands: BTreeMap<NodeId, u64>,
     asked_at: Instant,
     asked: u32,
@@ -77,7 +76,7 @@ pub(super) struct Lead {
 }
 
 impl Lead {
-    /// One that waits for its turn to look.
+    /// Creates a paused round.
     pub(super) fn new(cx: &mut Context<'_>, view: View<'_>, partition: PartitionId) -> Self {
         Self {
             partition,
@@ -95,12 +94,10 @@ impl Lead {
         }
     }
 
-    /// Whether it waits for its turn to look.
     pub(super) fn is_paused(&self) -> bool {
         self.stage == LeadState::Paused
     }
 
-    /// Whether the store is reading a page for it.
     pub(super) fn is_reading(&self) -> bool {
         self.stage == LeadState::Find
     }
@@ -110,7 +107,7 @@ impl Lead {
         self.has_more
     }
 
-    /// Looks up so many rows that could go, from that row on.
+    /// Reads up to `limit` candidates after the given row.
     pub(super) fn look(&mut self, cx: &mut Context<'_>, view: View<'_>, after: Option<Row>, limit: usize) {
         let partition = self.partition;
         let limit = limit.min(cx.config.reap_rows.saturating_sub(self.rows.len()));
@@ -119,7 +116,7 @@ impl Lead {
         (self.stage, self.asked, self.asked_at) = (LeadState::Find, 0, cx.now.monotonic);
     }
 
-    /// Takes a page in. After the last page it begins; with nothing, it is over.
+    /// Adds a page to the batch. After the last page, starts the protocol, or ends if the batch is empty.
     pub(super) fn found(&mut self, cx: &mut Context<'_>, view: View<'_>, page: Page) {
         self.rows.extend(page.ripe);
         self.has_more = page.has_more;
@@ -135,33 +132,32 @@ impl Lead {
         self.go_to(cx, view, first);
     }
 
-    /// Whether a question of that name is open.
+    /// Whether `op` is the outstanding request.
     pub(super) fn is_asking(&self, op: OpId) -> bool {
         self.op == op
     }
 
-    /// Whether it is done, or was given up.
+    /// Whether the round has completed or aborted.
     pub(super) fn is_over(&self) -> bool {
         self.stage == LeadState::Over
     }
 
-    /// When it last asked anything.
     pub(super) fn asked_at(&self) -> Instant {
         self.asked_at
     }
 
-    /// Whether hints of the partition lay anywhere, or an old copy of it.
+    /// Whether a member held hints or an old copy of the partition.
     pub(super) fn met_leftovers(&self) -> bool {
         self.met_leftovers
     }
 
-    /// What it met, if that is why it was given up.
+    /// The node and reason that aborted the round, if any.
     pub(super) fn into_obstacle(self, view: View<'_>) -> Option<(Option<NodeId>, String)> {
         let (node, what) = self.obstacle?;
         Some((Some(node), format!("{} {what}", view.state().name_of(node))))
     }
 
-    /// Asks again, and gives up on who does not answer.
+    /// Resends unanswered requests, and aborts after [`ASKED_MAX`] attempts.
     pub(super) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>, retry_after_ms: u64) {
         if self.is_over() || cx.now.monotonic < self.asked_at.plus_ms(retry_after_ms) {
             return;
@@ -175,7 +171,7 @@ impl Lead {
         }
     }
 
-    /// A member has answered.
+    /// Handles a member's response.
     pub(super) fn hear(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, said: Reap) {
         if !self.awaited.contains(&from) {
             return;

@@ -10,7 +10,7 @@ use crate::pending::{Pending, ReapStep};
 use crate::store::{OpKind, Query, Reaped, StoreOp};
 use crate::view::View;
 
-/// Takes a question to the store; gives back what is none.
+/// Turns a leader's request into store operations. Returns the message if it is not a request.
 pub(super) fn ask(cx: &mut Context<'_>, view: View<'_>, from: NodeId, said: Reap) -> Option<Reap> {
     match said {
         Reap::Raise { op, to } => {
@@ -20,7 +20,8 @@ pub(super) fn ask(cx: &mut Context<'_>, view: View<'_>, from: NodeId, said: Reap
             }
         }
         Reap::Agree { op, partition, placement, rows } => {
-            // Only who owns it under the leader's very placement can agree; and nothing is agreed on while it moves.
+            // Only an owner with the leader's placement version may agree, and never while the partition
+            // moves.
             let placed = is_known(view, partition).then(|| view.state().placed(partition))?;
             let is_owner = placed.next.is_none() && placed.readers().contains(&cx.me.node);
             if is_owner && placed.epoch == placement {
@@ -52,7 +53,7 @@ pub(super) fn ask(cx: &mut Context<'_>, view: View<'_>, from: NodeId, said: Reap
     None
 }
 
-/// What was read is the same as the leader's; it is said when everything is safe that was applied before.
+/// Issues a sync barrier, so that matching records are durable before they are reported to the leader.
 pub(super) fn agreed(cx: &mut Context<'_>, view: View<'_>, step: ReapStep) {
     if let ReapStep::AgreeSynced { partition, .. } = step {
         let first = view.arc(partition).first;
@@ -60,7 +61,7 @@ pub(super) fn agreed(cx: &mut Context<'_>, view: View<'_>, step: ReapStep) {
     }
 }
 
-/// It is safe, and may be said.
+/// Responds to the leader once a step is durable.
 pub(super) fn synced(cx: &mut Context<'_>, step: ReapStep) {
     let (to, answer) = match step {
         ReapStep::Stand { to, op, partition, epoch } => {

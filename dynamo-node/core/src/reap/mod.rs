@@ -1,5 +1,5 @@
-//! Tombstone collection (*reaping*, rule P9). It also removes expired siblings and obsolete vector clock
-//! entries (rule P6).
+//! Tombstone collection (rule P9). It also removes expired siblings and obsolete vector clock entries (rule
+//! P6).
 //!
 //! A tombstone is purged only when no older version can arrive. That takes every member, not just a timer, so
 //! an unreachable member blocks collection and is named in the status.
@@ -32,22 +32,21 @@ use held_back::HeldBack;
 use lead::{Lead, Page};
 use quarantine::Quarantining;
 
-/// Everything that this node leads, and what it sets aside.
+/// The purge rounds that this node leads, and its pending quarantines.
 #[derive(Debug, Default)]
 pub(crate) struct Reaper {
     leads: BTreeMap<PartitionId, Lead>,
-    /// Partitions that are looked at in this round, the next one last.
+    /// The partitions left in this round, in reverse order.
     ahead: Vec<PartitionId>,
-    /// When the next round begins.
     next_round: Option<Instant>,
-    /// How many partitions this node leads.
     partitions_led: usize,
-    /// What waits in each partition that this node leads.
+    /// The dead records of each partition that this node leads.
     dead: BTreeMap<PartitionId, Dead>,
     held_up: BTreeMap<Option<NodeId>, String>,
     held_back: HeldBack,
     quarantining: Quarantining,
-    /// Rows that could be purged but for a pending proposal, until the node has it completed.
+    /// Rows that are purgeable except for a pending proposal. The node drains them and completes their
+    /// rounds.
     pub(crate) unfinished: Vec<Row>,
 }
 
@@ -63,7 +62,7 @@ const PAGE_ROWS: usize = 128;
 const TRACKED_MAX: usize = 8 << 20;
 
 impl Reaper {
-    /// Leads what can be led, asks again what was not answered, and begins a round when the last one is over.
+    /// Advances the running purges, and starts the next round when it is due.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let now = cx.now.monotonic;
         let retry_after_ms = cx.config.retry_after_ms;
@@ -74,7 +73,7 @@ impl Reaper {
         let is_due = self.next_round.is_none_or(|next| now >= next);
         if is_due && self.is_between_rounds() {
             let interval_ms = cx.config.reap_interval_ms;
-            // The first round comes after a while: a start has other things to do.
+            // Delay the first round by one interval, since a starting node is busy.
             if self.next_round.replace(now.plus_ms(interval_ms)).is_some() {
                 self.begin_round(cx, view);
                 self.sweep(cx, view);
@@ -98,7 +97,7 @@ impl Reaper {
         !self.leads.values().any(Lead::is_reading) && (may_begin || self.leads.values().any(Lead::is_paused))
     }
 
-    /// Another version of the cluster metadata is in force: what was agreed on under another is not gone on with.
+    /// Aborts all purges after a metadata change, which invalidates their agreements.
     pub(crate) fn moved(&mut self, view: View<'_>, me: NodeId) {
         self.leads.clear();
         self.ahead.clear();
@@ -106,7 +105,7 @@ impl Reaper {
         self.dead.retain(|partition, _| leads(partition));
     }
 
-    /// What waits, and what holds it up.
+    /// The backlog and whatever blocks it, for status reports.
     pub(crate) fn show(&self, now: Instant) -> Reaping {
         let waiting: u64 = self.dead.values().map(Dead::count).sum();
         let oldest = self.dead.values().filter_map(Dead::oldest).min();
@@ -121,7 +120,7 @@ impl Reaper {
         }
     }
 
-    /// Another node says something of a reaping: a leader asks, or a member answers.
+    /// Handles a leader's request or a member's response.
     pub(crate) fn hear(&mut self, cx: &mut Context<'_>, view: View<'_>, from: NodeId, said: Reap) {
         let Some(said) = member::ask(cx, view, from, said) else { return };
         let (op, partition) = match &said {
@@ -139,7 +138,8 @@ impl Reaper {
         }
     }
 
-    /// The store has read or applied. Says of which partition this node is too far behind, and where others stand.
+    /// Handles a completed store operation. If the store is too far behind in a partition, returns it with
+    /// the peers' epoch.
     pub(crate) fn applied(
         &mut self,
         cx: &mut Context<'_>,
@@ -180,24 +180,24 @@ impl Reaper {
         None
     }
 
-    /// The store stands where a leader wants it, or cannot: known when it is applied, told when it is synced.
+    /// Saves the result of an epoch raise in its step. The result is known when applied, but sent only when
+    /// synced.
     pub(crate) fn stands(step: &mut ReapStep, outcome: &Outcome) {
         if let (ReapStep::Stand { epoch, .. }, Outcome::Raised(raised)) = (step, outcome) {
             *epoch = (!raised.is_behind).then_some(raised.epoch);
         }
     }
 
-    /// The partition that is set aside by this.
+    /// The partition that this step quarantines, if any.
     pub(crate) fn quarantines(step: &ReapStep) -> Option<PartitionId> {
         if let ReapStep::Quarantine { partition } = step { Some(*partition) } else { None }
     }
 
-    /// The store has synced.
     pub(crate) fn synced(cx: &mut Context<'_>, step: ReapStep) {
         member::synced(cx, step);
     }
 
-    /// The store could not.
+    /// Handles a store failure.
     pub(crate) fn failed(&mut self, step: &ReapStep) {
         match step {
             ReapStep::Garbage { partition, .. } => _ = self.leads.remove(partition),
@@ -206,17 +206,18 @@ impl Reaper {
         }
     }
 
-    /// This node's store is too far behind others in a partition. True if that is news.
+    /// Schedules the quarantine of a partition whose epoch is too far behind. Returns false if it already
+    /// was.
     pub(crate) fn behind(&mut self, partition: PartitionId, heard: u64) -> bool {
         self.quarantining.note(partition, heard)
     }
 
-    /// That this node lacks data is safely noted: now what lies in the way may be set aside.
+    /// Starts the scheduled quarantines. The data loss must be durably recorded first.
     pub(crate) fn quarantine(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         self.quarantining.begin(cx, view);
     }
 
-    /// A partition that was set aside is refilled: what the others had too need not be kept aside.
+    /// After a rebuild, deletes the quarantined records that the other replicas had too.
     pub(crate) fn refilled(cx: &mut Context<'_>, view: View<'_>, partition: PartitionId) {
         quarantine::sift(cx, view, partition, None);
     }
@@ -252,7 +253,7 @@ impl Reaper {
         self.ahead.reverse();
     }
 
-    /// Looks at the next partitions, and forgets those that are done.
+    /// Removes finished purges, and reads the next page if there is capacity.
     fn sweep(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let ended: Vec<PartitionId> =
             self.leads.iter().filter(|(_, lead)| lead.is_over()).map(|(&partition, _)| partition).collect();
@@ -276,7 +277,7 @@ impl Reaper {
         }
     }
 
-    /// Looks up the next page: of a partition that was begun, or of the next one.
+    /// Reads the next page of a paused partition, or starts the next partition.
     fn look(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         if !self.leads.values().any(Lead::is_paused)
             && let Some(partition) = self.ahead.pop()
@@ -289,7 +290,8 @@ impl Reaper {
         lead.look(cx, view, self.dead.get(partition).and_then(Dead::after), PAGE_ROWS);
     }
 
-    /// What could go of a partition: what has been dead for long enough goes, if nobody is in the way.
+    /// Handles a page of candidates. Those past the grace period join the batch, unless collection is
+    /// blocked.
     fn found(
         &mut self,
         cx: &mut Context<'_>,
@@ -313,8 +315,10 @@ impl Reaper {
     }
 }
 
-/// Whether this node leads the reaping of a partition: the first of its owners that is up does, while it does not move. With one
-/// of them down nothing is reaped, but somebody has to say so. Should two believe that they lead, one of them gives up.
+/// Whether this node leads a partition's purges: it is the first live owner, and the partition is not moving.
+///
+/// Nothing is purged while an owner is down, but a leader is still needed to report that. If two nodes lead
+/// at once, one of them aborts.
 fn leads(view: View<'_>, partition: PartitionId, me: NodeId) -> bool {
     let placed = view.state().placed(partition);
     let first = placed.readers().iter().find(|&&owner| view.members.is_up(owner));

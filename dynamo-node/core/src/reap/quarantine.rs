@@ -11,17 +11,17 @@ use crate::row::Row;
 use crate::store::{Quarantine, QuarantineProgress, Query, StoreOp};
 use crate::view::View;
 
-/// How many rows one step takes: a batch that delays no client's.
+/// Rows per step: few enough not to delay client writes.
 const ROWS_MAX: usize = 512;
 
-/// Partitions that are to be set aside, with where others stand, and whether it has begun.
+/// The partitions to quarantine, each with the peers' epoch and whether it has started.
 #[derive(Debug, Default)]
 pub(super) struct Quarantining {
     partitions: BTreeMap<PartitionId, (u64, bool)>,
 }
 
 impl Quarantining {
-    /// Notes a partition. True if that is news.
+    /// Schedules a partition. Returns false if it already was.
     pub(super) fn note(&mut self, partition: PartitionId, heard: u64) -> bool {
         let is_new = !self.partitions.contains_key(&partition);
         let (known, _) = self.partitions.entry(partition).or_insert((heard, false));
@@ -33,7 +33,7 @@ impl Quarantining {
         self.partitions.contains_key(&partition)
     }
 
-    /// Begins with those that were noted.
+    /// Starts the scheduled quarantines.
     pub(super) fn begin(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let noted = self.partitions.iter_mut().filter(|(_, (_, has_begun))| !*has_begun);
         let mut begun = Vec::new();
@@ -48,7 +48,7 @@ impl Quarantining {
         }
     }
 
-    /// A part is set aside.
+    /// Continues after a completed step.
     pub(super) fn put(
         &mut self,
         cx: &mut Context<'_>,
@@ -63,7 +63,7 @@ impl Quarantining {
         }
     }
 
-    /// The store could not: it is found again when others are heard.
+    /// Abandons a quarantine after a store failure. Later messages from peers trigger it again.
     pub(super) fn failed(&mut self, partition: PartitionId) {
         self.partitions.remove(&partition);
     }
@@ -76,7 +76,7 @@ impl Quarantining {
     }
 }
 
-/// Looks for what was set aside of a partition and is held again: whatever the others had too.
+/// Finds a page of quarantined records that the rebuilt partition already covers.
 pub(super) fn sift(cx: &mut Context<'_>, view: View<'_>, partition: PartitionId, after: Option<Row>) {
     let query = Query::KnownQuarantined { arc: view.arc(partition), after, limit: ROWS_MAX };
     cx.query(query, Pending::Reap(ReapStep::Sift { partition }));

@@ -5,7 +5,7 @@ use shared::wire::conflict::{Cause, ConflictNote};
 use super::{Content, Record};
 
 impl Record {
-    /// What the conflict index says of it; `None`: it has one sibling at most.
+    /// The record's conflict index entry. `None` if it has at most one sibling.
     pub fn conflict(&self) -> Option<ConflictNote> {
         if !self.is_conflict() {
             return None;

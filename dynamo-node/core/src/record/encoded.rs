@@ -18,7 +18,7 @@ const VOTES_TAG: u8 = 1;
 const TYPED_TAG: u8 = 2;
 
 impl Record {
-    /// Lends the canonical bytes.
+    /// Calls `read` with the canonical bytes.
     pub(super) fn with_canonical<R>(&self, read: impl FnOnce(&[u8]) -> R) -> R {
         let Self { clock, siblings, superseded, lww_floor, votes, typed } = self;
         let plain = (clock, siblings, superseded, lww_floor);
@@ -51,7 +51,8 @@ fn decode_part<T: DeserializeOwned>(bytes: &[u8]) -> Result<(Option<T>, &[u8]), 
     decode_first(Protocol::FIRST, "record", bytes).map(|(part, rest)| (Some(part), rest))
 }
 
-/// [`Self::FORMAT`], a record's canonical hash (big-endian) and its canonical bytes. What came from another node may be anything.
+/// [`Self::FORMAT`], then a record's canonical hash (big-endian) and canonical bytes. Bytes received from a
+/// peer are unvalidated.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Encoded(ByteView);
 
@@ -59,7 +60,7 @@ impl Encoded {
     /// The first byte.
     pub const FORMAT: u8 = 1;
 
-    /// How many bytes come before the canonical ones.
+    /// The length of the format byte and the hash.
     pub const FRONT_BYTES: usize = 1 + size_of::<u128>();
 
     /// Encodes and hashes a record.
@@ -67,19 +68,19 @@ impl Encoded {
         record.with_canonical(|bytes| Self::new(RecordHash::of_bytes(bytes), bytes))
     }
 
-    /// Any bytes under any hash.
+    /// Wraps a hash and bytes without checking either.
     pub fn new(hash: RecordHash, bytes: &[u8]) -> Self {
         let mut front = [Self::FORMAT; Self::FRONT_BYTES];
         front.split_at_mut(1).1.copy_from_slice(&hash.0.to_be_bytes());
         Self(ByteView::fused(&front, bytes))
     }
 
-    /// A row as a store holds it.
+    /// Wraps a stored row.
     pub fn from_row(row: ByteView) -> Self {
         Self(row)
     }
 
-    /// The record. Its hash is not checked here: a store does that whenever it loads the bytes.
+    /// Decodes the record without verifying its hash, which the store does on every load.
     pub fn decode(&self) -> Result<Record, NotAMessage> {
         if self.0.first() != Some(&Self::FORMAT) {
             return Err(NotAMessage::Malformed { what: "record", reason: "unknown format".to_owned() });
@@ -98,7 +99,7 @@ impl Encoded {
         self.0.get(Self::FRONT_BYTES..).unwrap_or_default()
     }
 
-    /// All of it.
+    /// The whole buffer, as it is stored.
     pub fn into_row(self) -> ByteView {
         self.0
     }

@@ -8,32 +8,32 @@ use super::{Content, Record, Sibling};
 use crate::time::Timestamp;
 use crate::version::{Actor, Dot};
 
-/// How many clock entries that own no live sibling a record may have before they are worth a reaping: a clock of so many
-/// entries is some hundred bytes.
+/// Clock entries without a live sibling are collected only above this count, at which they take a few hundred
+/// bytes.
 pub const SPARE_ENTRIES_MAX: usize = 8;
 
 /// A last-writer-wins write that is older than this by its coordinator's clock gets a new stamp (rule P5).
 pub const STAMP_AGE_MAX_MS: u64 = 5_000;
 
-/// What could go.
+/// The collectable part of a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Garbage {
-    /// The whole record: from this time on nobody reads a value in it.
+    /// The whole record, once it has no visible value.
     Dead {
-        /// When its last value hides; zero: it has none.
+        /// When its last value expires. Zero if it has only tombstones.
         from: Timestamp,
     },
-    /// Entries of its clock.
+    /// Obsolete vector clock entries.
     Clock,
-    /// Siblings that hide before others do, or a typed key with a deadline: from this time on the first of them.
+    /// Siblings that expire before the others, or a typed key with a deadline.
     Expired {
-        /// When it hides.
+        /// The earliest expiry.
         from: Timestamp,
     },
 }
 
 impl Record {
-    /// What could go; a function of the record alone.
+    /// The record's garbage index entry. It depends only on the record.
     pub fn garbage(&self) -> Option<Garbage> {
         let first = match self.active_typed() {
             Some(_) => self.expires(),
@@ -47,11 +47,11 @@ impl Record {
         }
     }
 
-    /// From when on nobody reads a value in it; `None`: one of them stays. Without any sibling there is a clock, and nothing that it
-    /// could be read for.
+    /// The time from which the record has no visible value. `None` if a value never expires. A record without
+    /// siblings is always dead.
     ///
-    /// A typed key is dead only once its expiry is stored. Owners purge one after the other, and if the key were recreated
-    /// meanwhile, its new TTL would revive the entries of the last copy.
+    /// A typed key is dead only once its expiry is stored. Owners purge one after the other, and if the key
+    /// were recreated meanwhile, its new TTL would revive the entries of the last copy.
     pub fn dead_from(&self) -> Option<Timestamp> {
         if self.active_typed().is_some() && (self.has_value() || self.expires().is_some()) {
             return None;
@@ -88,18 +88,20 @@ impl Record {
         record
     }
 
-    /// Siblings that have expired by then. A clock that has seen them keeps them from coming back.
+    /// The siblings that have expired by `wall`. Their dots stay in the clock, so they cannot return once
+    /// removed.
     pub fn expired(&self, wall: Timestamp) -> Vec<Dot> {
         self.passing().filter(|&(_, from)| from <= wall).map(|(dot, _)| dot).collect()
     }
 
-    /// Siblings that hide some day, and when. Those under last-writer-wins are left out: no clock keeps them from coming back.
+    /// The siblings with a TTL, and their expiry. Last-writer-wins versions are omitted, since the clock
+    /// would not keep them out.
     fn passing(&self) -> impl Iterator<Item = (Dot, Timestamp)> + '_ {
         let side_by_side = self.siblings.iter().filter(|(_, sibling)| !sibling.is_under_lww());
         side_by_side.filter_map(|(&dot, sibling)| Some((dot, sibling.expires?)))
     }
 
-    /// The record without these siblings. It has seen them all the same.
+    /// The record without these siblings. Their dots stay in the clock.
     #[must_use]
     pub fn without_siblings(&self, dots: &[Dot]) -> Self {
         let mut record = self.clone();
@@ -107,7 +109,8 @@ impl Record {
         record
     }
 
-    /// The actors of the clock that own no sibling or typed entry. Consensus needs its entry to count on.
+    /// The actors in the clock that own no sibling or typed entry. The consensus actor is excluded, since its
+    /// entry is its counter.
     pub fn spare_entries(&self) -> impl Iterator<Item = Actor> + '_ {
         let owners = self.owning_actors();
         let actors = self.clock.iter().map(|dot| dot.actor);

@@ -1,4 +1,4 @@
-//! What a chain of proposals remembers, so that no retry is applied twice (rule P17).
+//! The history of a chain of proposals, which keeps a retry from being applied twice (rule P17).
 
 use std::collections::VecDeque;
 
@@ -60,7 +60,8 @@ impl History {
         }
     }
 
-    /// Nor must a cluster whose clocks were set back.
+    /// Ignores a `forgotten_until` far in the future, so that setting the cluster's clocks back does not lock
+    /// clients out.
     fn horizon(&self, now: Timestamp) -> Option<Timestamp> {
         self.forgotten_until.filter(|until| until.0 < now.0.saturating_add(RECENT_MS))
     }

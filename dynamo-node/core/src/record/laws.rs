@@ -32,8 +32,8 @@ proptest! {
         prop_assert_eq!(merged(&ab, a), ab);
     }
 
-    /// What was cut off once may come back by way of a replica that still has it, after the write that cut it off was replaced: so
-    /// that the order of three merges can matter to the clock. Two replicas agree in one exchange all the same, and all in the end.
+    /// Once the truncating write is replaced, a truncated entry can return from another replica, so merging
+    /// clocks is not associative. Two replicas still converge in one exchange, and all eventually.
     #[test]
     fn records_with_cut_clocks_agree_after_one_exchange(
         steps in history(true, 40),
@@ -60,8 +60,8 @@ proptest! {
         }
     }
 
-    /// Invariant C4: every write is a sibling, or a sibling's writer had seen it; whatever is cut off, retired or reaped, and
-    /// whichever older record still arrives.
+    /// Invariant C4: every write is a sibling, or was seen by a sibling's writer. This holds despite
+    /// truncation, purging and late arrivals of older records.
     #[test]
     fn nothing_written_is_lost(steps in history(false, 48), cuts in any::<bool>()) {
         let mut world = World::after(&steps, if cuts { CUTTING } else { Bounds::NONE });
@@ -78,7 +78,8 @@ proptest! {
         }
     }
 
-    /// As long as no clock was cut, no write stands beside one that its writer had seen, whichever older record still arrives.
+    /// Without clock truncation, a write is never a sibling of one that it saw, even if older records arrive
+    /// late.
     #[test]
     fn nothing_that_was_replaced_stands_beside_its_successor(steps in history(false, 48)) {
         let world = World::after(&steps, Bounds::NONE);
@@ -93,7 +94,7 @@ proptest! {
         }
     }
 
-    /// Resolved means one sibling that descends from all.
+    /// A resolved conflict leaves one sibling that descends from all.
     #[test]
     fn a_write_that_saw_all_siblings_is_the_only_one_left(
         steps in history(true, 40),
@@ -116,7 +117,7 @@ proptest! {
         prop_assert_eq!(live(&merged(&before, &resolved)), live(&resolved));
     }
 
-    /// What is said of a conflict is what a look at the siblings says, in whichever order they came together.
+    /// The conflict index entry matches the siblings, in any merge order.
     #[test]
     fn the_note_of_a_conflict_is_a_function_of_the_record(
         steps in history(true, 40),
@@ -141,7 +142,7 @@ proptest! {
         prop_assert_eq!(note.cause == Cause::Split, siblings().any(|sibling| sibling.circumstances.apart));
     }
 
-    /// Garbage is what no reader finds a value in, from the time that it names and not before.
+    /// Garbage becomes invisible exactly at the reported time.
     #[test]
     fn garbage_is_a_function_of_the_record_and_hides_nothing(
         steps in history(true, 40),
@@ -173,7 +174,6 @@ proptest! {
         }
     }
 
-    /// Retiring takes nothing but entries, and only those that own no sibling.
     #[test]
     fn retiring_entries_leaves_every_sibling_and_its_entry(steps in history(true, 40)) {
         let record = World::after(&steps, Bounds::NONE).converge();
@@ -185,7 +185,7 @@ proptest! {
         prop_assert!(trimmed.clock.iter().all(|dot| record.clock.get(dot.actor) == dot.counter));
     }
 
-    /// A write is refused if, and only if, it would add to a record that has as much as it may have.
+    /// A write is rejected if and only if it would grow a record beyond its limits.
     #[test]
     fn what_is_refused_would_have_added(
         steps in history(true, 40),
@@ -215,7 +215,7 @@ proptest! {
         prop_assert_eq!(&bound.replicas[0], expected);
     }
 
-    /// The times in a clock are for people, and for choosing what to cut: what replaces what never hangs on them.
+    /// Entry times serve only for display and for choosing what to truncate.
     #[test]
     fn the_times_of_clock_entries_decide_nothing(steps in history(false, 48), ahead in vec(0..1_000_000_u64, 48)) {
         let mut elsewhen = steps.clone();

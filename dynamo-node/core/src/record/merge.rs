@@ -12,23 +12,27 @@ use shared::map::ConflictPolicy;
 use super::{Content, Record, Sibling};
 use crate::version::{Dot, VectorClock};
 
-/// What a change lost on the way, to be counted.
+/// Counts of what a write or merge discarded, for metrics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Losses {
     /// Concurrent values that last-writer-wins dropped.
     pub lww: u64,
-    /// Request ids forgotten before their window was over.
+    /// Request ids evicted before they aged out.
     pub superseded_overflow: u64,
-    /// Entries cut off a clock that had grown too long.
+    /// Entries truncated from an oversized clock.
     pub truncated_entries: u64,
 }
 
 impl Record {
-    /// The join with another replica's record of the same key.
+    /// Merges another replica's record of the same key into this one.
     ///
-    /// A sibling is dropped only if the other side has seen its dot and no longer holds it, so only if a surviving
-    /// write had seen it (invariant C4); if its request was replaced under another dot; if it is a twin of a
-    /// sibling with a smaller dot; or if last-writer-wins says so.
+    /// A sibling is dropped only if:
+    ///
+    /// - the other side has seen its dot and no longer holds it, so a surviving write had seen it (invariant
+    ///   C4);
+    /// - its request was replaced under another dot;
+    /// - it duplicates a sibling with a smaller dot; or
+    /// - it loses under last-writer-wins.
     pub fn merge(&mut self, other: &Self) -> Losses {
         let reused = other.votes.as_ref().and_then(|votes| {
             self.merge_votes(votes);
@@ -51,10 +55,12 @@ impl Record {
         Losses { lww, superseded_overflow, truncated_entries: 0 }
     }
 
-    /// Leaves out of the clock what a write has cut off. Cutting is decided once, when the write is made, and travels with it: were
-    /// each replica to cut for itself, or the clock to grow back by merging, they would never be equal (riak_core #613).
+    /// Removes the clock entries that a live sibling has truncated. Truncation is decided once and stored in
+    /// the write: if each replica decided for itself, or merging restored entries, replicas would never
+    /// converge (riak_core #613).
     ///
-    /// Beside a tombstone or a typed part nothing is left out: the clock is all that keeps the deleted from coming back (rule P6).
+    /// A record with a tombstone or a typed part keeps its whole clock, which alone prevents resurrection
+    /// (rule P6).
     pub(super) fn cut_off(&mut self) {
         if self.needs_whole_clock() {
             return;
@@ -72,7 +78,7 @@ impl Record {
         self.typed.is_some() || self.siblings.values().any(|sibling| sibling.content == Content::Tombstone)
     }
 
-    /// Restores the record's invariants and says how many values last-writer-wins dropped.
+    /// Restores the record's invariants. Returns how many values last-writer-wins dropped.
     pub(super) fn settle(&mut self) -> u64 {
         let superseded = &self.superseded;
         self.siblings.retain(|_, sibling| sibling.is_under_lww() || !superseded.contains(sibling.request));
@@ -82,8 +88,8 @@ impl Record {
         losses
     }
 
-    /// The greatest (stamp, dot) wins among what was written under last-writer-wins (rule P5), if nothing that had
-    /// seen it has replaced it since.
+    /// Keeps only the last-writer-wins version with the greatest (stamp, dot), and only if it is above
+    /// `lww_floor` (rule P5).
     fn keep_last_writer(&mut self) -> u64 {
         let candidates = self.siblings.iter().filter(|(_, sibling)| sibling.is_under_lww());
         let winner = candidates.map(|(&dot, sibling)| (sibling.stamp, dot)).max();
@@ -93,7 +99,7 @@ impl Record {
         (before - self.siblings.len()) as u64
     }
 
-    /// Of one request's writes, the one with the smallest dot stays (rule P3).
+    /// Among duplicates of one request, keeps the one with the smallest dot (rule P3).
     fn keep_first_twin(&mut self) {
         if self.siblings.len() < 2 {
             return;
@@ -111,7 +117,7 @@ impl Sibling {
     }
 }
 
-/// Whether a side that holds these siblings under this clock leaves a dot of ours alive.
+/// Whether a local dot survives a merge with this clock and these siblings.
 fn survives(dot: Dot, clock: &VectorClock, siblings: &BTreeMap<Dot, Sibling>) -> bool {
     siblings.contains_key(&dot) || !clock.contains(dot)
 }

@@ -14,52 +14,50 @@ use crate::version::context::Past;
 use crate::version::superseded::NAMELESS;
 use crate::version::{Actor, Dot, Stamp};
 
-/// A client's write, with its context opened.
+/// A client's write, with its context verified and decoded.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Write {
-    /// The request, the same at every retry.
+    /// The same in every retry.
     pub request: RequestId,
-    /// What the writer saw and now replaces; empty: nothing.
+    /// The versions that the writer saw, and now replaces. Empty for a blind write.
     pub past: Past,
-    /// The requests of that past which can have no twin: the record need not remember them.
+    /// The requests in `past` that cannot have a duplicate, so that the record need not keep their ids.
     pub twinless: Vec<RequestId>,
-    /// What is written.
     pub content: Content,
-    /// The bucket's policy now.
+    /// The bucket's policy at the time of the write.
     pub policy: ConflictPolicy,
-    /// When the value hides.
     pub expires: Option<Timestamp>,
-    /// When the client first sent the request, so that twins of one request have one stamp.
+    /// When the client first sent the request, so that duplicates get the same stamp.
     pub wall: Timestamp,
-    /// Its stamp, if the request alone decides it. Such a write replaces only what its context saw.
+    /// The stamp, if the request alone determines it. Such a write replaces only what its context saw.
     pub stamp: Option<Stamp>,
-    /// How it comes about, as far as its coordinator knows.
+    /// The conditions that the coordinator observed, for explaining conflicts.
     pub circumstances: Circumstances,
 }
 
-/// How many times as many siblings as may be read a record may have, those that have expired and not gone yet included: they go when all
-/// owners are there.
+/// The limit on all siblings, including expired ones, as a multiple of `siblings_max`. Expired siblings can
+/// be purged only while all owners are up.
 pub(super) const EXPIRED_TIMES_MAX: u32 = 16;
 
-/// How far a record may grow. They hold for writes alone: what another replica holds is always taken in (riak_kv #1156).
+/// Limits on a record's growth. They apply only to client writes, never to replication (riak_kv #1156).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bounds {
-    /// Most siblings that have not expired.
+    /// The maximum number of unexpired siblings.
     pub siblings_max: u32,
-    /// Most bytes of all siblings' values together.
+    /// The maximum total size of the siblings' values.
     pub bytes_max: u64,
-    /// Most entries of the clock (Dynamo §4.4); beyond them the oldest are cut off.
+    /// The clock length above which the oldest entries are truncated (Dynamo §4.4).
     pub entries_max: usize,
-    /// What was written later than this is not cut off.
+    /// Entries newer than this are never truncated.
     pub entries_until: Timestamp,
-    /// What is stamped later than this under last-writer-wins comes from a clock that was wrong, and shuts no later write out.
+    /// A last-writer-wins stamp after this comes from a wrong clock, and does not block new writes.
     pub stamps_until: Timestamp,
     /// Whether the write loses entirely to typed entries with a higher stamp, instead of replacing only their base (rule P19).
     pub is_all_or_nothing: bool,
 }
 
 impl Bounds {
-    /// None at all.
+    /// No limits.
     pub const NONE: Self = Self {
         siblings_max: u32::MAX,
         bytes_max: u64::MAX,
@@ -70,39 +68,38 @@ impl Bounds {
     };
 }
 
-/// A write that would let a record grow beyond its bounds: it is refused, and nothing was changed.
+/// A write was rejected for exceeding [`Bounds`]. The record is unchanged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Overgrown {
-    /// There are so many siblings already.
+    /// The current number of siblings.
     Siblings(u32),
-    /// Their values have so many bytes together already.
+    /// The total size of the siblings that would remain.
     Bytes(u64),
 }
 
-/// What became of a write.
+/// The result of [`Record::mint`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Minted {
-    /// It has a dot now.
+    /// The write got a new dot.
     Fresh {
-        /// The dot.
         dot: Dot,
-        /// What the change cost.
         losses: Losses,
     },
-    /// The record knows the request already: a retry, which is not written twice.
+    /// The write is a retry of a known request, and was not applied again.
     Duplicate,
 }
 
 impl Record {
-    /// Adds a write to everything this node holds of the key (rule P1: never to less).
+    /// Applies a write. The record must be the merge of all that this node holds for the key (rule P1).
     ///
-    /// What the writer saw is replaced; what it did not see stays beside it as a sibling. Where there are only deletions, whoever
-    /// saw nothing saw all that there was to see: a key that is deleted and written again is no conflict. The minter changes to `fresh`
-    /// if the record or the writer has seen more of its actor than it minted: then its own past was lost
-    /// (rule P4), and counting on would give a dot twice.
+    /// The versions that the writer saw are replaced, and the others remain as siblings. A blind write also
+    /// replaces a record of only tombstones, so recreating a deleted key causes no conflict.
     ///
-    /// A write that adds a sibling to as many as there may be, or bytes to as many, is refused; one that replaces any, or all of
-    /// the bytes, never is.
+    /// The minter switches to `fresh` if the record or the context is ahead of its counter. It has then lost
+    /// writes (rule P4), and continuing would reuse a dot.
+    ///
+    /// At the sibling limit, a write is rejected unless it replaces a sibling. Above the size limit, a value
+    /// is rejected unless it replaces all.
     pub fn mint(
         &mut self,
         mut write: Write,
@@ -125,7 +122,8 @@ impl Record {
             return Ok(Minted::Fresh { dot, losses: Losses::default() });
         }
         self.clock.merge(&write.past.clock);
-        // Only its id keeps a write away whose entry is cut off, or which the context names without its dot.
+        // Keep the id if the write's clock entry may be truncated, or if the context names it without its
+        // dot. Nothing else would keep it out.
         let is_short = self.clock.len() <= bounds.entries_max / 4;
         write.twinless.retain(|request| {
             let mut seen = self.siblings.iter().filter(|(dot, _)| write.past.clock.contains(**dot));
@@ -148,7 +146,7 @@ impl Record {
         Ok(Minted::Fresh { dot, losses: Losses { lww, superseded_overflow, truncated_entries } })
     }
 
-    /// Under last-writer-wins there is one sibling, whatever is written.
+    /// Checks the sibling and size limits. Last-writer-wins is exempt, since it keeps one version.
     fn refuse_growth(&self, write: &Write, bounds: &Bounds) -> Result<(), Overgrown> {
         let stays = |(dot, sibling): &(&Dot, &Sibling)| stays_beside(&write.past, **dot, sibling);
         let staying = || self.siblings.iter().filter(stays);
@@ -176,8 +174,8 @@ impl Record {
         Ok(())
     }
 
-    /// Dynamo §4.4: when a clock has too many entries, the oldest go. Never the entry of a live sibling, and never while the
-    /// record has a tombstone or a typed part, where the clock is all that keeps the deleted from coming back.
+    /// The oldest entries of an oversized clock (Dynamo §4.4). A live sibling's entry is never truncated, nor
+    /// any while the record has a tombstone or a typed part, where only the clock prevents resurrection.
     fn too_much(&self, bounds: &Bounds) -> Vec<Dot> {
         let excess = self.clock.len().saturating_sub(bounds.entries_max);
         if excess == 0 || self.needs_whole_clock() {
@@ -190,7 +188,7 @@ impl Record {
         oldest_first.into_iter().take(excess).map(|(dot, _)| dot).collect()
     }
 
-    /// Whether a request's write is here, or was and has been replaced.
+    /// Whether a request's write is a sibling, or is known to have been replaced.
     pub fn knows(&self, request: RequestId) -> bool {
         self.superseded.contains(request) || self.siblings.values().any(|sibling| sibling.request == request)
     }
@@ -203,7 +201,8 @@ impl Record {
         !self.superseded.contains(write.request) && self.siblings.values().any(is_first_round)
     }
 
-    /// Under last-writer-wins it also exceeds a stored stamp that no correct clock can have made, which would otherwise block old clients.
+    /// Derives a write's stamp. Under last-writer-wins it also exceeds an implausibly high stored stamp,
+    /// which would otherwise block old clients.
     fn stamp_for(&self, write: &Write, bounds: &Bounds) -> Stamp {
         if write.policy == ConflictPolicy::Siblings {
             return Stamp::mint(write.wall, write.past.stamp);
@@ -219,8 +218,8 @@ impl Record {
         winner.map(|sibling| sibling.stamp).max(others.map(|(stamp, _)| stamp))
     }
 
-    /// Drops what the writer saw, and leaves word of it for replicas that hold what is not held here. Says how many request
-    /// ids found no room.
+    /// Removes the versions that the writer saw, and records them so that other replicas drop theirs too.
+    /// Returns the number of evicted request ids.
     fn replace_seen(&mut self, past: &Past, twinless: &[RequestId]) -> u64 {
         let forgotten = self.superseded.unite(&past.superseded);
         let Self { siblings, superseded, lww_floor, .. } = self;
@@ -245,7 +244,8 @@ impl Record {
     }
 }
 
-/// Whether a sibling stays when somebody writes who has seen this: neither it, nor a twin of it, nor what replaced one.
+/// Whether a sibling survives a write with this context: the writer saw neither it, nor a duplicate, nor a
+/// replacement of either.
 fn stays_beside(past: &Past, dot: Dot, sibling: &Sibling) -> bool {
     let is_replaced = if sibling.is_under_lww() {
         past.lww >= Some((sibling.stamp, dot))

@@ -43,17 +43,13 @@ pub use votes::{Ballot, Motion, Proposal, Votes};
 /// The context of a typed key omits the entries of a longer clock that no put needs.
 const TYPED_CONTEXT_ENTRIES_MAX: usize = 64;
 
-/// What a write wrote.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Content {
-    /// These bytes.
     Value(Value),
-    /// That the key is deleted.
     Tombstone,
 }
 
 impl Content {
-    /// How long its value is.
     pub(crate) fn value_bytes(&self) -> usize {
         match self {
             Self::Value(value) => value.len(),
@@ -71,51 +67,50 @@ impl fmt::Debug for Content {
     }
 }
 
-/// One version of a key. Its dot is what it is found by in the record.
+/// One version of a key. The record indexes it by its dot.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sibling {
     /// The client's request that wrote it (rule P3).
     pub request: RequestId,
     /// When it was written.
     pub stamp: Stamp,
-    /// From when on it is hidden. Absolute, so that every replica judges alike.
+    /// An absolute time, so that all replicas agree.
     pub expires: Option<Timestamp>,
     /// The policy it was written under.
     pub policy: ConflictPolicy,
-    /// How it came about.
+    /// The conditions that its coordinator observed, for explaining conflicts.
     pub circumstances: Circumstances,
-    /// What was cut off the clock when it was written, because there was too much of it (rule P6): as long as this sibling lives,
-    /// no replica brings it back.
+    /// The clock entries that this write truncated (rule P6). Merging does not restore them while this
+    /// sibling lives.
     pub cut: Vec<Dot>,
-    /// What was written.
     pub content: Content,
 }
 
 impl Sibling {
-    /// Whether it has passed its expiry.
     pub fn is_expired(&self, wall: Timestamp) -> bool {
         self.expires.is_some_and(|expires| expires <= wall)
     }
 
-    /// Whether a reader finds a value in it.
+    /// Whether it is an unexpired value.
     pub fn is_visible(&self, wall: Timestamp) -> bool {
         matches!(self.content, Content::Value(_)) && !self.is_expired(wall)
     }
 }
 
-/// Everything a replica holds of one key.
+/// A replica's state for one key.
 ///
-/// Invariants: every sibling's dot is in the clock; at most one sibling was written under last-writer-wins; of the
-/// others no two are of one request, and none's request is among the superseded ones.
+/// Invariants: every sibling's dot is in the clock. At most one sibling was written under last-writer-wins.
+/// The others have distinct request ids, none of which is in `superseded`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Record {
-    /// What has been seen of the key's writes.
+    /// The writes that this record has seen.
     pub clock: VectorClock,
     /// The versions that no write seen here has replaced.
     pub siblings: BTreeMap<Dot, Sibling>,
-    /// Requests whose writes were replaced, so that a late twin of one is known for what it is.
+    /// The ids of replaced writes, for recognising their late duplicates.
     pub superseded: Superseded,
-    /// The greatest last-writer-wins version that a write which had seen it replaced: nothing at or below it returns.
+    /// The greatest last-writer-wins version that a write has seen and replaced. Versions at or below it are
+    /// dropped.
     pub lww_floor: Option<(Stamp, Dot)>,
     /// The acceptor state, if the key was ever the subject of consensus (rule P17).
     #[serde(with = "DemandSince::<3>")]
@@ -125,7 +120,8 @@ pub struct Record {
     pub typed: Option<Arc<Typed>>,
 }
 
-/// A record's canonical hash, 128 bits: what replicas compare (rule P10). Equal clocks are not enough.
+/// The 128-bit hash of a record's canonical bytes. Replicas compare it, since equal clocks are not enough
+/// (rule P10).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct RecordHash(pub u128);
 
@@ -136,7 +132,6 @@ impl fmt::Debug for RecordHash {
 }
 
 impl RecordHash {
-    /// The hash of a record's canonical bytes.
     pub fn of_bytes(canonical: &[u8]) -> Self {
         let hash = blake3::hash(canonical);
         Self(u128::from_be_bytes(*hash.as_bytes().first_chunk().expect("a hash has 32 bytes")))
@@ -144,12 +139,12 @@ impl RecordHash {
 }
 
 impl Record {
-    /// Whether nothing was ever seen of the key.
+    /// Whether the record has seen neither a write nor a vote.
     pub fn is_empty(&self) -> bool {
         self.clock.is_empty() && self.votes.is_none()
     }
 
-    /// The canonical encoding: the same record is the same bytes everywhere.
+    /// The canonical encoding: equal records have equal bytes on every node.
     pub fn to_canonical_bytes(&self) -> bytes::Bytes {
         self.with_canonical(bytes::Bytes::copy_from_slice)
     }
@@ -159,7 +154,7 @@ impl Record {
         self.with_canonical(RecordHash::of_bytes)
     }
 
-    /// What a reader of this record has seen.
+    /// The causal context of a reader of this record.
     pub fn past(&self) -> Past {
         let siblings = || self.siblings.iter();
         let mut past = Past {
@@ -206,31 +201,32 @@ impl Record {
             || self.siblings.values().any(|sibling| sibling.content != Content::Tombstone)
     }
 
-    /// Whether it says that the key is deleted, and nothing else. What has expired is a value all the same, since clocks may be wrong.
-    /// Where last-writer-wins ever had a say, stamps go on deciding: there twins of a request need one stamp, whatever lies
-    /// where they are minted, and so nothing may be taken for seen that their client did not see.
+    /// Whether the record has only tombstones. Expired values do not qualify, since clocks may be wrong.
+    ///
+    /// Always false once last-writer-wins was used. There, duplicates of a request need the same stamp on any
+    /// coordinator, so a write must not inherit a context that its client did not see.
     fn is_deleted(&self) -> bool {
         let deletes = |sibling: &Sibling| sibling.content == Content::Tombstone && !sibling.is_under_lww();
         self.lww_floor.is_none() && !self.siblings.is_empty() && self.siblings.values().all(deletes)
     }
 
-    /// How many bytes its values and typed entries have together.
+    /// The total size of its values and typed entries.
     pub fn value_bytes(&self) -> usize {
         let typed = self.typed.as_ref().map_or(0, |typed| typed.bytes());
         typed + self.siblings.values().map(|sibling| sibling.content.value_bytes()).sum::<usize>()
     }
 
-    /// The same including a pending proposal: about what it takes in a message.
+    /// The approximate size in a message, including a pending proposal.
     pub fn payload_bytes(&self) -> usize {
         self.value_bytes() + self.pending().map_or(0, |pending| pending.bytes().len())
     }
 
-    /// Whether a person has to choose: more than one sibling.
+    /// Whether there is more than one sibling.
     pub fn is_conflict(&self) -> bool {
         self.siblings.len() > 1
     }
 
-    /// Says which invariant does not hold, if one does not. Checked before storing and after loading.
+    /// The first violated invariant, if any. Checked before storing and after loading.
     pub fn broken_invariant(&self) -> Option<&'static str> {
         if !self.siblings.keys().all(|&dot| self.clock.contains(dot)) {
             return Some("a sibling's dot is not in the clock");

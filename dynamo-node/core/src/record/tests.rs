@@ -52,7 +52,7 @@ fn a_write_replaces_what_its_writer_saw_and_nothing_else() {
     assert_eq!(values(&record), ["\"eggs\"", "\"oat milk\""]);
 }
 
-/// So the Redis port replaces a connection's own write that stands beside those of others.
+/// The Redis gateway uses this to replace a connection's own write while keeping its siblings.
 #[test]
 fn a_write_without_a_twin_is_replaced_by_a_context_that_names_only_its_request() {
     let (mut record, mut minter) = (Record::default(), Minter::new(Actor(1)));
@@ -81,9 +81,9 @@ fn a_retry_is_written_once() {
     assert_eq!(values(&record), ["\"eggs\""]);
 }
 
-/// A put went through coordinator a; its answer was lost, the client retried through b. A delete saw b's twin only. Then
-/// a's twin arrives by a hint, with a dot that the delete's clock does not cover. By the clock alone, the deleted value
-/// would be back.
+/// A put's response from coordinator a is lost, and the client retries through b. A delete sees only b's
+/// copy. Then a's copy arrives as a hint, with a dot that the delete's clock does not cover. The clock alone
+/// would resurrect the value.
 #[test]
 fn the_late_twin_of_a_deleted_write_stays_deleted() {
     let (mut at_a, mut at_b) = (Record::default(), Record::default());
@@ -96,9 +96,9 @@ fn the_late_twin_of_a_deleted_write_stays_deleted() {
     assert_eq!(values(&merged(&at_a, &at_b)), ["tombstone"]);
 }
 
-/// The simulator's seed 1083: a put was minted twice, at n1 and n3, on the two sides of a split. At n1 it was replaced, and the
-/// replacement replaced again; whoever read that wrote next through n3. Neither the clock nor the siblings of that reader's
-/// context named n3's twin, and it stood as a sibling beside a write whose writer had seen it replaced.
+/// A put is applied at both n1 and n3 during a network partition. It is replaced at n1, and a reader of the
+/// replacement writes through n3. Neither the clock nor the siblings in that context identify n3's duplicate;
+/// only its superseded ids do. Found by simulator seed 1083.
 #[test]
 fn a_twin_is_known_though_what_replaced_it_was_replaced_too() {
     let (mut at_n1, mut at_n3) = (Record::default(), Record::default());
@@ -110,9 +110,9 @@ fn a_twin_is_known_though_what_replaced_it_was_replaced_too() {
     assert_eq!(values(&at_n3), ["\"bread\""]);
 }
 
-/// A put went through coordinator a and its answer was lost; through a, the value was replaced, and that once more by a
-/// client which then wrote through b, on the other side of a split. The put's retry came to b, which held neither the
-/// value nor what had replaced it: by its clock alone, b would have brought the value back beside its successor.
+/// A put's response from coordinator a is lost. The value is replaced at a, and a reader of the replacement
+/// writes through b, across a network partition. The retry then reaches b, which never held either version.
+/// The clock alone would make it a sibling of its successor.
 #[test]
 fn a_retry_of_what_was_replaced_elsewhere_is_recognised_by_the_context() {
     let (mut at_a, mut at_b) = (Record::default(), Record::default());
@@ -128,9 +128,9 @@ fn a_retry_of_what_was_replaced_elsewhere_is_recognised_by_the_context() {
     assert_eq!(values(&at_b), ["\"oat milk\""]);
 }
 
-/// The simulator's seed 1451: a clock jumped ahead by a day. By the stamps of the next write, every id that the record
-/// remembered was older than an hour, and a twin that a hint brought a moment later was taken for a write of its own. Seed
-/// 5322 found the same with the clock set back: ids are now aged by replacements, not by time.
+/// If request ids aged by time, a clock jump would expire them all, and a duplicate arriving as a hint would
+/// look like a new write. So they age by replacements. Found by simulator seeds 1451 (forwards) and 5322
+/// (backwards).
 #[test]
 fn a_clock_that_jumps_a_day_ahead_does_not_make_a_twin_forgotten() {
     let (mut record, mut twin) = (Record::default(), Record::default());
@@ -144,8 +144,8 @@ fn a_clock_that_jumps_a_day_ahead_does_not_make_a_twin_forgotten() {
     assert_eq!(values(&record), ["\"bread\""]);
 }
 
-/// A fallback minted (f, 10), handed it off and forgot it. Had it counted on with the same actor on an empty record, its
-/// next clock {f: 11} would have claimed the handed-off write as seen. The actor changed with the forgetting.
+/// A fallback creates (f, 10), hands it off and deletes it. If it continued with the same actor on an empty
+/// record, the clock {f: 11} would falsely cover that write.
 #[test]
 fn a_write_seen_elsewhere_ahead_of_the_minter_changes_the_actor() {
     let mut minter = Minter { actor: Actor(1), minted: 3 };
@@ -200,8 +200,8 @@ fn an_expired_sibling_is_hidden_and_still_there() {
     assert_eq!(record.siblings.len(), 1);
 }
 
-/// A put was minted twice, at a and at b; a client that had read b's twin replaced it, through a, where a's twin stood. That adds
-/// nothing, and was refused where there was room for one sibling only.
+/// A put is applied at both a and b. A client reads b's copy and replaces it through a. That adds no sibling,
+/// so it must succeed with a limit of one.
 #[test]
 fn a_write_that_replaces_a_twin_of_what_it_saw_is_not_taken_for_one_that_adds() {
     let (mut at_a, mut at_b) = (Record::default(), Record::default());
@@ -215,8 +215,8 @@ fn a_write_that_replaces_a_twin_of_what_it_saw_is_not_taken_for_one_that_adds() 
     assert_eq!(blind, Err(Overgrown::Siblings(1)));
 }
 
-/// What one write has cut off a clock stays in the clock of a record in which another write has deleted it: were it left out
-/// there too, a replica that still holds the deleted value would bring it back.
+/// An entry that one write truncated must stay if a concurrent delete covers it. Otherwise a stale replica
+/// could resurrect the deleted value.
 #[test]
 fn what_was_cut_off_a_clock_is_kept_beside_a_tombstone() {
     let (mut cut, mut deleted) = (Record::default(), Record::default());

@@ -12,7 +12,8 @@ use super::{Content, Encoded, History, Record, Sibling};
 use crate::ids::OpId;
 use crate::version::{Actor, Dot};
 
-/// Orders proposals. No other proposer's ballot lies between two that differ only in the sequence of `op`.
+/// Orders proposals. No other proposer's ballot lies between two that differ only in the sequence number of
+/// `op`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Ballot {
     /// The purge epoch, so that a ballot exceeds all that were purged.
@@ -21,7 +22,7 @@ pub struct Ballot {
     pub round: u64,
     /// The proposer.
     pub node: NodeId,
-    /// Makes it unique.
+    /// Makes the ballot unique.
     pub op: OpId,
 }
 
@@ -56,7 +57,6 @@ impl Votes {
 pub struct Proposal {
     /// A record without votes.
     pub record: Encoded,
-    /// What led to it.
     pub history: History,
 }
 
@@ -72,7 +72,6 @@ pub enum Motion {
 }
 
 impl Motion {
-    /// Its ballot.
     pub fn ballot(&self) -> Ballot {
         let (Self::Prepare(ballot) | Self::Accept(ballot, _) | Self::Commit(ballot, _)) = self;
         *ballot
@@ -113,7 +112,7 @@ impl Record {
         !self.is_pending() && self.promised() == self.accepted()
     }
 
-    /// Applies a motion, unless it has to be rejected. The resulting votes tell which.
+    /// Applies a motion, unless it must be rejected. The caller can tell which from the resulting votes.
     pub fn vote(&mut self, motion: Motion) -> Result<(), NotAMessage> {
         let ballot = motion.ballot();
         let accepted = |pending, history| Votes { promised: ballot, accepted: ballot, pending, history };

@@ -12,13 +12,13 @@ use crate::comparison::{Demand, Report};
 use crate::context::Context;
 use crate::view::View;
 
-/// How many partitions are asked for at once.
+/// The maximum partitions in one exchange.
 const AT_ONCE: usize = 256;
 
-/// How often in a row comparisons with a peer may fail to get on.
+/// The consecutive failed exchanges that are tolerated per peer.
 const TRIES_MAX: u32 = 5;
 
-/// The task, and what is left of it.
+/// A repair task and its remaining partitions, by peer.
 #[derive(Debug)]
 pub(super) struct Comparing {
     task: Task,
@@ -27,7 +27,8 @@ pub(super) struct Comparing {
 }
 
 impl Comparing {
-    /// Begins, if there is anything to compare in that scope.
+    /// Starts a repair. Fails if the scope names an unreachable peer, or a partition or peer that is not
+    /// shared.
     pub(super) fn begin(cx: &Context<'_>, view: View<'_>, scope: Scope) -> Result<Self, Failure> {
         let (state, me) = (view.state(), cx.me.node);
         let mut ahead: BTreeMap<NodeId, BTreeSet<PartitionId>> = BTreeMap::new();
@@ -50,12 +51,12 @@ impl Comparing {
         Ok(Self { task, ahead, tries: BTreeMap::new() })
     }
 
-    /// The task as it stands.
     pub(super) fn task(&self) -> &Task {
         &self.task
     }
 
-    /// What is wanted of comparisons now. Peers that do not answer are not waited for: they are compared when they return.
+    /// Returns the exchanges to start now. Peers that are down are skipped, since anti-entropy runs when they
+    /// return.
     pub(super) fn go_on(
         &mut self,
         cx: &Context<'_>,
@@ -95,7 +96,7 @@ impl Comparing {
         demands
     }
 
-    /// Comparisons went on.
+    /// Records the progress of the exchanges with a peer.
     pub(super) fn report(&mut self, view: View<'_>, peer: NodeId, report: &Report) {
         let Report { compared, absent, course, given_up } = report;
         self.task.records += course.records;

@@ -14,10 +14,10 @@ use crate::pending::{Pending, RepairStep};
 use crate::row::Row;
 use crate::store::{StoreFailure, StoreOp};
 
-/// How many are forgotten at once.
+/// The maximum concurrent deletions.
 const AT_ONCE: usize = 64;
 
-/// One request, until all of it is done.
+/// The state of one request.
 #[derive(Debug)]
 pub(super) struct Forgetting {
     call: CallId,
@@ -28,7 +28,7 @@ pub(super) struct Forgetting {
 }
 
 impl Forgetting {
-    /// Begins with the first of them. `None`: there is nothing to forget, and that is said.
+    /// Starts the first deletions. `None`: there was nothing to delete, and the reply is sent.
     pub(super) fn begin(cx: &mut Context<'_>, call: CallId, keys: Vec<(BucketId, Key)>) -> Option<Self> {
         let rows: BTreeSet<Row> = keys.into_iter().map(|(bucket, key)| Row::new(bucket, key)).collect();
         let ahead = rows.into_iter().collect();
@@ -39,7 +39,7 @@ impl Forgetting {
         (!forgetting.is_over(cx)).then_some(forgetting)
     }
 
-    /// One is gone, or stays. True if that was the last, and the administrator was answered.
+    /// Handles one finished deletion. Returns true if it was the last, and the reply is sent.
     pub(super) fn done(&mut self, cx: &mut Context<'_>, failure: Option<&StoreFailure>) -> bool {
         self.under_way -= 1;
         match failure {

@@ -30,28 +30,28 @@ use comparing::Comparing;
 use forgetting::Forgetting;
 use verifying::Verifying;
 
-/// After how long the other owners are asked again for a damaged row that is met again, in milliseconds.
+/// The minimum interval between repair attempts for one corrupt row.
 const MET_AGAIN_MS: u64 = 3_000;
 
-/// Everything that administrators want of this node, and the last that they wanted.
+/// The running or most recent maintenance tasks.
 #[derive(Debug, Default)]
 pub(crate) struct Repairs {
     comparing: Option<Comparing>,
     verifying: Option<Verifying>,
     forgetting: BTreeMap<CallId, Forgetting>,
-    /// Damaged rows that were met by chance, and when their other owners were last asked for them.
+    /// Corrupt rows that other modules found, and the time of the last repair attempt.
     met: BTreeMap<Row, Instant>,
-    /// Counts verifications.
+    /// The id of the latest scrub.
     verified: u64,
 }
 
 impl Repairs {
-    /// Whether this module answers it.
+    /// Whether this module handles the request.
     pub(crate) fn is_asked_for(admin: &Admin) -> bool {
         matches!(admin, Admin::Repair(_) | Admin::Verify(_) | Admin::DropQuarantined { .. })
     }
 
-    /// An administrator wants something.
+    /// Handles an administrator's request.
     pub(crate) fn ask(&mut self, cx: &mut Context<'_>, view: View<'_>, call: CallId, admin: Admin) {
         let begun = match admin {
             Admin::Repair(scope) => self.begin_repair(cx, view, scope),
@@ -68,7 +68,8 @@ impl Repairs {
         cx.reply(call, Reply::Admin(begun.map(|()| Done::Begun)));
     }
 
-    /// Goes on with everything; returns the comparisons that are wanted. `is_free`: whether one may begin with a peer.
+    /// Advances all tasks, and returns the exchanges to start. `is_free` says whether one may start with a
+    /// peer.
     pub(crate) fn tick(
         &mut self,
         cx: &mut Context<'_>,
@@ -87,18 +88,18 @@ impl Repairs {
         self.verifying.as_ref().and_then(Verifying::deadline)
     }
 
-    /// Comparisons that were wanted went on.
+    /// Records the progress of requested exchanges.
     pub(crate) fn report(&mut self, view: View<'_>, peer: NodeId, report: &Report) {
         if let Some(comparing) = &mut self.comparing {
             comparing.report(view, peer, report);
         }
     }
 
-    /// Gets that refill damaged rows, for which nobody waits: those that a verification has found, and those that were met by
-    /// chance, which may be met very often.
+    /// Returns internal gets that repair corrupt rows: those from a scrub, and those that other modules
+    /// found. The latter are rate-limited, since one row may be hit very often.
     pub(crate) fn refills(&mut self, now: Now, met: Vec<Row>) -> Vec<Request> {
         let mut damaged = self.verifying.as_mut().map(Verifying::take_damaged).unwrap_or_default();
-        // This is asked after every input.
+        // Fast path: this runs after every input.
         if damaged.is_empty() && met.is_empty() && self.met.is_empty() {
             return Vec::new();
         }
@@ -121,7 +122,7 @@ impl Repairs {
         tasks
     }
 
-    /// The store has read or applied.
+    /// Handles a completed store operation.
     pub(crate) fn applied(
         &mut self,
         cx: &mut Context<'_>,
@@ -134,7 +135,6 @@ impl Repairs {
         }
     }
 
-    /// The store has synced.
     pub(crate) fn synced(&mut self, cx: &mut Context<'_>, view: View<'_>, step: &RepairStep) {
         match (step, self.verifying_for(step)) {
             (&RepairStep::Forget { call }, _) => self.forgot(cx, call, None),
@@ -143,7 +143,7 @@ impl Repairs {
         }
     }
 
-    /// The store could not.
+    /// Handles a store failure.
     pub(crate) fn failed(
         &mut self,
         cx: &mut Context<'_>,
@@ -190,7 +190,7 @@ impl Repairs {
     }
 }
 
-/// Whether everything exists that a scope names.
+/// Checks that the scope's partition, bucket and peer exist.
 fn check(view: View<'_>, scope: Scope) -> Result<(), Failure> {
     let state = view.state();
     let partitions = state.partitions.count();

@@ -15,55 +15,52 @@ use crate::store::{Found, Outcome, Query, StoreFailure, StoreOp};
 use crate::time::Instant;
 use crate::view::View;
 
-/// How many rows a page has at most, and how many the first has.
+/// The maximum and initial page size, in rows.
 const ROWS_MAX: usize = 256;
 const ROWS_FIRST: usize = 64;
 
-/// How many bytes a page should have at most: few enough to be in memory at once.
+/// The target page size, which bounds memory use.
 const PAGE_BYTES: u64 = 4 * 1024 * 1024;
 
-/// How long the store is left alone after a page of rows, in milliseconds, and at least as long as that took.
+/// The minimum pause after a page. The pause also lasts at least as long as the read.
 const PAUSE_MS: u64 = 10;
 
-/// How often it is looked whether damaged rows are refilled, and how long that is awaited, in milliseconds. A get waits a second
-/// for the last owner.
+/// The poll interval and timeout for the repair of corrupt rows. A get waits up to a second for the last
+/// owner.
 const LOOK_MS: u64 = 100;
 const REFILLED_WITHIN_MS: u64 = 3_000;
 
-/// How often in a row a page may fail.
+/// The consecutive read failures after which a partition is skipped.
 const FAILURES_MAX: u32 = 5;
 
-/// The task, and where it is.
+/// A scrub task and its position.
 #[derive(Debug)]
 pub(super) struct Verifying {
-    /// Completions of an earlier task are not counted for this one.
+    /// Tags store operations, so that completions for an earlier task are ignored.
     id: u64,
     task: Task,
-    /// Partitions to read, the present one last.
+    /// The remaining partitions, with the current one last.
     ahead: Vec<PartitionId>,
-    /// The last row of it that was read.
+    /// The last row read from the current partition.
     after: Option<Row>,
     rows_max: usize,
-    /// Rows that were read without a pause.
     rows_since_pause: u64,
-    /// How often in a row the store could not read a page.
+    /// Consecutive failed reads.
     failures: u32,
     stage: VerifyState,
-    /// Damaged rows that nobody has been asked for yet.
+    /// Corrupt rows whose repair has not started.
     damaged: Vec<Row>,
 }
 
 #[derive(Debug)]
 enum VerifyState {
-    /// The store is left alone until then.
     Pause {
         until: Instant,
     },
-    /// A page is being read since then.
     Reading {
         since: Instant,
     },
-    /// What was wrong with a page is being set right.
+    /// Repairing the page's corrupt rows and wrong leaves.
     Mending(Mending),
     Over,
 }
@@ -74,13 +71,13 @@ struct Mending {
     rows: BTreeSet<Row>,
     look: Instant,
     until: Instant,
-    /// Whether the partition goes on after this page.
+    /// Whether the partition has more pages.
     more: bool,
     pause_ms: u64,
 }
 
 impl Verifying {
-    /// Begins, if this node holds anything in that scope.
+    /// Starts a scrub. Fails if the scope names a peer, or a partition that this node does not hold.
     pub(super) fn begin(cx: &Context<'_>, view: View<'_>, scope: Scope, id: u64) -> Result<Self, Failure> {
         if scope.peer.is_some() {
             let reason = "verification checks a node's own data and takes no peer".to_owned();
@@ -106,17 +103,15 @@ impl Verifying {
         })
     }
 
-    /// The task as it stands.
     pub(super) fn task(&self) -> &Task {
         &self.task
     }
 
-    /// Whether a completion belongs to it.
     pub(super) fn is(&self, id: u64) -> bool {
         self.id == id
     }
 
-    /// Damaged rows that are to be read from the other owners.
+    /// Takes the corrupt rows to repair from the other owners.
     pub(super) fn take_damaged(&mut self) -> Vec<Row> {
         std::mem::take(&mut self.damaged)
     }
@@ -130,7 +125,6 @@ impl Verifying {
         }
     }
 
-    /// Time has passed.
     pub(super) fn tick(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let now = cx.now.monotonic;
         match &mut self.stage {
@@ -139,7 +133,7 @@ impl Verifying {
                 self.read(cx, view);
             }
             VerifyState::Mending(mending) if now >= mending.until.plus_ms(REFILLED_WITHIN_MS) => {
-                // The store does not even say.
+                // The polls have not completed, so stop waiting.
                 mending.rows.clear();
                 self.go_on(cx, view);
             }
@@ -155,7 +149,7 @@ impl Verifying {
         }
     }
 
-    /// The store has read or applied.
+    /// Handles a completed store operation.
     pub(super) fn applied(&mut self, cx: &mut Context<'_>, view: View<'_>, outcome: Outcome) {
         match outcome {
             Outcome::Query(Found::Verified { records, bytes, damaged, leaves, next }) => {
@@ -184,7 +178,7 @@ impl Verifying {
         }
     }
 
-    /// A leaf is as it should be, or could not be mended.
+    /// Counts a finished leaf repair, successful or not.
     pub(super) fn leaf_done(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         if let VerifyState::Mending(mending) = &mut self.stage {
             mending.leaves = mending.leaves.saturating_sub(1);
@@ -192,7 +186,7 @@ impl Verifying {
         self.go_on(cx, view);
     }
 
-    /// The store could not read a page: it is asked again after a while, and left alone with this partition after many times.
+    /// Retries a failed page after a delay, and skips the partition after repeated failures.
     pub(super) fn failed(&mut self, cx: &Context<'_>, failure: &StoreFailure) {
         if !matches!(self.stage, VerifyState::Reading { .. }) {
             return;
@@ -221,7 +215,7 @@ impl Verifying {
                 let pending = Pending::Repair(RepairStep::Page { task: self.id });
                 return cx.query(Query::Verify { arc, after, limit }, pending);
             }
-            // Given up meanwhile.
+            // The partition has moved away.
             self.after = None;
             self.ahead.pop();
             self.task.total -= 1;
@@ -230,7 +224,7 @@ impl Verifying {
         self.task.ended_ms = Some(cx.now.wall.0);
     }
 
-    /// Sets right what a page showed.
+    /// Starts repairing the problems found in a page.
     fn mend(
         &mut self,
         cx: &mut Context<'_>,
@@ -267,7 +261,7 @@ impl Verifying {
         self.after = next;
     }
 
-    /// Goes on with the next page when this one is as it should be, or as it can be.
+    /// Moves to the next page once this one's repairs have finished or timed out.
     fn go_on(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let VerifyState::Mending(mending) = &self.stage else { return };
         if mending.leaves > 0 || !mending.rows.is_empty() {

@@ -49,7 +49,7 @@ pub(crate) fn ask(cx: &mut Context<'_>, view: View<'_>, from: NodeId, request: V
     }
 }
 
-/// The store has read or applied. Returns the vote to send after the sync.
+/// Handles a completed store operation. Returns the vote to send after the sync.
 pub(crate) fn applied(
     cx: &mut Context<'_>,
     view: View<'_>,
@@ -112,7 +112,7 @@ fn rejection(cx: &Context<'_>, kind: VoteKind, record: &Record) -> Option<KeyVot
     }
 }
 
-/// The ring may have changed, or the store lost data, while it worked.
+/// Sends a vote, unless the ring changed or data was lost during the store operation.
 fn grant(cx: &mut Context<'_>, view: View<'_>, step: &VoteStep, vote: KeyVote) {
     let vote = refusal(cx, view, step).unwrap_or(vote);
     reply(cx, step, vote);

@@ -1,4 +1,4 @@
-//! A member's part in a scan: it collects one batch of rows in short reads, so that writes get in between.
+//! The replica side of a scan. A batch is collected in short reads, so that writes can interleave.
 
 use std::sync::Arc;
 
@@ -13,10 +13,10 @@ use crate::record::{Content, Record};
 use crate::store::{Found, Outcome, Query, ScanChunk, StoreFailure, TokenRange};
 use crate::view::View;
 
-/// The most rows, and the most ranges, in one read of the store.
+/// The maximum rows, and the maximum ranges, in one store read.
 const CHUNK_ROWS_MAX: usize = 128;
 
-/// A batch ends once it has so many entries, or has read so many rows or bytes of any bucket.
+/// A batch ends at this many entries, or after reading this many rows or bytes from any bucket.
 const BATCH_ENTRIES_MAX: usize = 1_024;
 const BATCH_ROWS_MAX: usize = 8_192;
 const BATCH_BYTES_MAX: u64 = 8 << 20;
@@ -24,14 +24,14 @@ const BATCH_BYTES_MAX: u64 = 8 << 20;
 /// A batch of records is shorter, because its coordinator merges and encodes it between other requests.
 const RECORDS_BYTES: u64 = 512 << 10;
 
-/// A read that meets unexpectedly large values is cut off after so many bytes of them.
+/// A read of unexpectedly large values is truncated at this size.
 const CHUNK_VALUE_BYTES_MAX: usize = 4 << 20;
 
 /// The rows in the first read of records, whose size is still unknown, and the factor by which reads grow.
 const RECORDS_FIRST: usize = 4;
 const RECORDS_GROWTH: usize = 32;
 
-/// Starts a batch. Reap epochs are read before any row (rule P9).
+/// Starts a batch. Purge epochs are read before any row (rule P9).
 pub(crate) fn read(cx: &mut Context<'_>, view: View<'_>, from: NodeId, asked: ScanRead) {
     if !is_placed_here(cx, view, &asked) {
         return cx.send(from, Body::Misplaced { op: asked.op });

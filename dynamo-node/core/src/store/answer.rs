@@ -19,18 +19,17 @@ use crate::record::{Garbage, Record, RecordHash};
 use crate::row::Row;
 use crate::time::Timestamp;
 
-/// Answers a query from what the store shows.
 pub fn answer<S: StoreView + ?Sized>(query: &Query, store: &S) -> Result<Found, Damaged> {
     Ok(match query {
         Query::Held { row, partition } => {
-            // The epoch first: a stamp may be too old, never too new.
+            // Read the epoch first: a record's epoch may be too old, but never too new.
             let stamped = store.epoch(*partition).raised;
             Found::Held { record: held(store, row)?, hash: None, stamped }
         }
         Query::HeldUnless { row, partition, known } => {
             let stamped = store.epoch(*partition).raised;
             let object = store.object(row)?;
-            // A store knows the hash of what it has just read.
+            // The store already knows the hash of a row that it has just read.
             let is_same = object.as_ref().is_some_and(|object| store.fingerprint(row, object).0 == *known);
             let record = with_hints(store, row, object.clone())?;
             let is_all = record.as_ref().zip(object.as_ref()).is_some_and(|(all, one)| Arc::ptr_eq(all, one));
@@ -110,15 +109,15 @@ pub fn answer<S: StoreView + ?Sized>(query: &Query, store: &S) -> Result<Found, 
     })
 }
 
-/// Whether all of a record that was set aside is held, or was seen by what is held.
+/// Whether the live record has seen every write of a quarantined one.
 fn is_known<S: StoreView + ?Sized>(store: &S, row: &Row, aside: &QuarantineEntry) -> bool {
     let Some(record) = &aside.record else { return false };
     let Ok(Some(held)) = store.object(row) else { return false };
     record.dots().all(|dot| held.clock.contains(dot))
 }
 
-/// Whether a row of the conflict index has more than one sibling that has not expired. Only where the index of what could go says that
-/// something has, the record is looked at; one that cannot be read stays listed.
+/// Whether an indexed conflict still has more than one unexpired sibling. The record is read only if the
+/// garbage index allows for an expiry. An unreadable record stays listed.
 fn is_read_as_conflict<S: StoreView + ?Sized>(store: &S, row: &Row, wall: Timestamp) -> bool {
     let has_expired = match store.garbage_of(row) {
         Ok(Some(Garbage::Dead { from } | Garbage::Expired { from })) => from <= wall,
@@ -132,7 +131,7 @@ fn is_read_as_conflict<S: StoreView + ?Sized>(store: &S, row: &Row, wall: Timest
     record.siblings.values().filter(|sibling| !sibling.is_expired(wall)).count() > 1
 }
 
-/// What can be reaped of a record by now.
+/// The part of a record that may be purged at `wall`.
 fn reapable(record: &Record, wall: Timestamp) -> Option<Reaped> {
     let garbage = record.garbage()?;
     if record.is_purgeable(wall) {
@@ -148,7 +147,8 @@ fn reapable(record: &Record, wall: Timestamp) -> Option<Reaped> {
     }
 }
 
-/// A page of hints ends with the one that reaches so many bytes: what is sent at once holds up nothing else for long.
+/// A page of hints ends with the one that reaches this size, so that it does not block other traffic for
+/// long.
 const HINTS_BYTES_MAX: usize = 4 << 20;
 
 fn garbage<S: StoreView + ?Sized>(
@@ -170,7 +170,7 @@ fn garbage<S: StoreView + ?Sized>(
         if matches!(garbage, Garbage::Dead { from } | Garbage::Expired { from } if from > wall) {
             continue;
         }
-        // A damaged one waits until it is refilled: it must not hold the others up.
+        // Skip a corrupt row until it is repaired, so that it does not block the others.
         let Ok(Some(record)) = store.object(&row) else { continue };
         if let Some(what) = reapable(&record, wall) {
             let (hash, _) = store.fingerprint(&row, &record);
@@ -182,8 +182,8 @@ fn garbage<S: StoreView + ?Sized>(
 
 type Objects = Vec<(Row, Arc<Record>)>;
 
-/// The first of them, up to what one message should carry, and one in any case: whoever wants the rest asks again. A damaged one
-/// must not hold the others up.
+/// Reads as many rows as fit in one message, and at least one. The requester asks again for the rest. Corrupt
+/// rows are returned separately, so that they do not block the others.
 fn held_many<S: StoreView + ?Sized>(store: &S, rows: &[Row], limit: usize) -> (Objects, Vec<Row>) {
     let (mut found, mut damaged): (Objects, Vec<Row>) = (Vec::new(), Vec::new());
     let mut bytes = 0;
@@ -205,7 +205,8 @@ fn held_many<S: StoreView + ?Sized>(store: &S, rows: &[Row], limit: usize) -> (O
     (found, damaged)
 }
 
-/// A mark stands for the object, as it is now. What cannot be read must not hold the others up.
+/// Reads a page of hints. A mark resolves to the current object. An unreadable hint yields `None`, so that it
+/// does not block the others.
 fn hints<S: StoreView + ?Sized>(
     store: &S,
     owner: NodeId,
@@ -216,7 +217,7 @@ fn hints<S: StoreView + ?Sized>(
     let mut found: Vec<Hint> = Vec::new();
     let mut bytes = 0;
     while found.len() < limit && bytes < HINTS_BYTES_MAX {
-        // As many as are likely to fit, by those that were read before them, and never more than were read so far.
+        // Estimate how many fit from the average size so far, and at most double the page with each read.
         let each = bytes.checked_div(found.len()).unwrap_or_default().max(1);
         let most = found.len().clamp(1, limit - found.len());
         let fit = ((HINTS_BYTES_MAX - bytes) / each).clamp(1, most);
@@ -224,7 +225,7 @@ fn hints<S: StoreView + ?Sized>(
         let read = store.hints_of(owner, after.as_ref(), fit)?;
         let is_last = read.len() < fit;
         for (row, body) in read {
-            // The epoch first: a stamp may be too old, never too new. So what was found is read once more.
+            // A record's epoch may be too old, but never too new, so reread the hint after the epoch.
             let stamped = store.epoch(partitions.of(row.token())).raised;
             let record = match store.hint(owner, &row).map(|now| now.or(body)) {
                 Ok(Some(HintBody::Full(record))) => Some(record),

@@ -12,11 +12,10 @@ use super::view::HintBody;
 use crate::record::{Encoded, Garbage, Record, RecordHash};
 use crate::row::Row;
 
-/// log2 of how many Merkle leaves the ring is cut into, for every Q alike (rule P15): 2^18 leaves are 4 MiB of sums,
-/// 38 keys a leaf at ten million keys. A partition's leaves lie side by side, as its rows do.
+/// log2 of the number of Merkle leaves, which is the same for every Q (rule P15). 2^18 leaves take 4 MiB, and
+/// have 38 keys each at ten million keys. A partition's leaves are contiguous, like its rows.
 pub const LEAF_BITS: u32 = 18;
 
-/// How many Merkle leaves there are.
 pub const LEAVES: u32 = 1 << LEAF_BITS;
 
 /// The leaf that a token falls into.
@@ -31,9 +30,9 @@ pub fn leaf_ends(leaf: u32) -> (Token, Token) {
     (Token(first), Token(first | (u128::MAX >> LEAF_BITS)))
 }
 
-/// One row's part in the value of its leaf; a leaf is the sum of them mod 2^128.
+/// One row's contribution to its leaf, which is the sum of them mod 2^128.
 ///
-/// The row's identity is hashed along, so that two rows that swap their records do not cancel out.
+/// The token is hashed too, so that swapping two rows' records changes the sum.
 pub fn leaf_share(row: &Row, record: RecordHash) -> u128 {
     static CONTEXT: LazyLock<ContextKey> =
         LazyLock::new(|| hash_derive_key_context("dynamo 2026 leaf: token, record hash"));
@@ -42,70 +41,59 @@ pub fn leaf_share(row: &Row, record: RecordHash) -> u128 {
     u128::from_be_bytes(*hasher.finalize().as_bytes().first_chunk().expect("a hash has 32 bytes"))
 }
 
-/// A row to write. All changes of one operation go into one atomic batch, in whatever order.
+/// A change to one row. All changes of an operation form one atomic batch, in any order.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Change {
-    /// The object of a row, replacing what was there.
+    /// Inserts or replaces an object.
     Object {
-        /// Which.
         row: Row,
         /// The whole new record.
         record: Arc<Record>,
-        /// The same as it is stored.
+        /// `record` in its stored encoding.
         encoded: Encoded,
-        /// How many bytes the record had that was there before ([`Stored::bytes`](super::view::Stored)); `None`: there
-        /// was none.
+        /// The size of the replaced record ([`Stored::bytes`](super::view::Stored)). `None`: the row is new.
         replaces: Option<u64>,
     },
-    /// The object of a row is gone, readable or not.
+    /// Deletes an object, readable or not.
     Gone {
-        /// Which.
         row: Row,
-        /// How many bytes its record had.
+        /// The size of the deleted record.
         bytes: u64,
     },
-    /// What to add to a Merkle leaf, mod 2^128.
+    /// Adds to a Merkle leaf, mod 2^128.
     Leaf {
-        /// Which.
         leaf: u32,
-        /// The new share less the old.
+        /// The row's new contribution minus its old one.
         delta: u128,
     },
-    /// The row's place in the conflict index.
+    /// Updates the conflict index.
     Conflict {
-        /// Which.
         row: Row,
-        /// `None` takes it out.
+        /// `None` removes the entry.
         note: Option<ConflictNote>,
     },
-    /// The row's place in the index of what could be reaped.
+    /// Updates the garbage index.
     Garbage {
-        /// Which.
         row: Row,
-        /// `None` takes it out.
+        /// `None` removes the entry.
         garbage: Option<Garbage>,
     },
-    /// The reap epoch of a partition.
+    /// Sets a partition's purge epoch.
     Epoch {
-        /// Which.
         partition: PartitionId,
-        /// Where it stands now.
         epoch: ReapEpoch,
     },
-    /// A record that is set aside.
+    /// Updates the quarantine.
     QuarantineEntry {
-        /// Which.
         row: Row,
-        /// `None` forgets it.
+        /// `None` removes the entry.
         entry: Option<QuarantineEntry>,
     },
-    /// What is kept for an absent owner.
+    /// Stores or deletes a hint.
     Hint {
-        /// For whom.
         owner: NodeId,
-        /// Which.
         row: Row,
-        /// `None` forgets it.
+        /// `None` deletes the hint.
         body: Option<HintBody>,
         /// Whether there was a hint before.
         existed: bool,

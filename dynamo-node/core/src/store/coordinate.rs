@@ -1,4 +1,5 @@
-//! A coordinator's own write: a put or a batch of convergent updates, applied to everything held of the row (rule P1).
+//! A coordinator's local write: a put or a batch of convergent updates, applied to the merge of the row's
+//! object and hints (rule P1).
 
 use std::sync::Arc;
 
@@ -14,7 +15,7 @@ use crate::row::Row;
 use crate::version::Actor;
 use crate::version::actor::Minter;
 
-/// Where the result is kept.
+/// Where the resulting record is stored.
 pub(super) struct Coordinate<'a> {
     pub(super) row: &'a Row,
     pub(super) partition: PartitionId,

@@ -11,29 +11,27 @@ use shared::token::PartitionId;
 use super::change::Change;
 use super::view::{Damaged, StoreView};
 
-/// Raises a partition's epoch: `Applied`, then `Synced` when it is safe.
+/// Advances a partition's purge epoch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Raise {
-    /// Which partition.
     pub partition: PartitionId,
-    /// Its arc.
     pub arc: TokenRange,
-    /// To this epoch; what stands there or beyond stays.
+    /// The target epoch. A store at or above it is unchanged.
     pub to: u64,
     /// Whether this node is an owner: if not, objects of the partition are an old copy.
     pub is_owner: bool,
 }
 
-/// What came of it.
+/// The result of a [`Raise`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Raised {
-    /// Where the partition stands now.
+    /// The partition's resulting epoch.
     pub epoch: ReapEpoch,
-    /// Whether the store is too far behind to follow: what it holds of the partition has to be set aside first.
+    /// Whether the store is too far behind to advance, so that the partition must be quarantined first.
     pub is_behind: bool,
 }
 
-/// Runs a raise against what its lane can see.
+/// Computes the result and changes of a [`Raise`].
 pub fn raise<S: StoreView + ?Sized>(raise: &Raise, store: &S) -> Result<(Raised, Vec<Change>), StoreFailure> {
     let &Raise { partition, arc, to, is_owner } = raise;
     let epoch = store.epoch(partition);
@@ -45,7 +43,7 @@ pub fn raise<S: StoreView + ?Sized>(raise: &Raise, store: &S) -> Result<(Raised,
     }
 }
 
-/// A partition, and what this node is to it.
+/// A partition and this node's role in it.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Place {
     pub(super) partition: PartitionId,
@@ -53,7 +51,8 @@ pub(super) struct Place {
     pub(super) is_owner: bool,
 }
 
-/// Lets in what another store stamped with an epoch: this one follows if it is one behind, or holds nothing.
+/// Checks an incoming record's epoch. The store advances to it if it is one behind, or has no data in the
+/// partition.
 pub(super) fn admit<S: StoreView + ?Sized>(
     store: &S,
     place: Place,

@@ -14,125 +14,96 @@ use super::types::{QuarantineEntry, ReapEpoch};
 use crate::record::{Record, RecordHash};
 use crate::row::Row;
 
-/// What is kept for an owner: the row, the record to deliver, and the reap epoch before it was read.
+/// A hint's row, the record to deliver, and the purge epoch before the read.
 pub type Hint = (Row, Option<Arc<Record>>, u64);
 
-/// What was found.
+/// The result of the [`Query`] of the same name, unless noted otherwise.
+///
+/// Pages list their `rows` in ring order. `next` is the row to resume after, or `None` at the end.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Found {
-    /// To [`Query::HeldUnless`]: what the hash says is held, and nothing else.
+    /// For [`Query::HeldUnless`]: the object has the known hash, and hints add nothing to it.
     Same {
-        /// The reap epoch before it was read.
+        /// The purge epoch before the read.
         stamped: u64,
     },
-    /// To [`Query::Held`] and [`Query::HeldUnless`].
+    /// For [`Query::Held`] and [`Query::HeldUnless`].
     Held {
-        /// What.
         record: Option<Arc<Record>>,
-        /// Its hash, where the store has it at hand.
+        /// The record's hash, if the store already knows it.
         hash: Option<RecordHash>,
-        /// The reap epoch before it was read.
+        /// The purge epoch before the read.
         stamped: u64,
     },
-    /// To [`Query::HeldMany`]; rows of which nothing is held are left out, and so are the last ones beyond the limit, or if all of them
-    /// would not fit into one message.
+    /// Omits absent rows, and stops at the limit or when one message is full.
     HeldMany {
-        /// What.
         records: Vec<(Row, Arc<Record>)>,
-        /// Those that cannot be read.
         damaged: Vec<Row>,
-        /// The reap epoch before they were read.
+        /// The purge epoch before the read.
         stamped: u64,
     },
-    /// To [`Query::Scan`] and [`Query::ScanHints`].
+    /// For [`Query::Scan`] and [`Query::ScanHints`].
     Scanned(ScanChunk),
-    /// To [`Query::Hints`], each with the reap epoch before it was read; `None`: it cannot be read. A page ends
-    /// early where records are large, and is empty only behind the last.
+    /// An unreadable hint has no record. Large records shorten a page, so only an empty page marks the end.
     Hints(Vec<Hint>),
-    /// To [`Query::HintedOwners`].
     HintedOwners(Vec<(NodeId, u64)>),
-    /// To [`Query::Roots`], in the same order, each with the reap epoch before it was read.
+    /// Each root with the purge epoch before the read, in request order.
     Roots(Vec<(u128, u64)>),
-    /// To [`Query::Sums`], in the same order.
+    /// In request order.
     Sums(Vec<u128>),
-    /// To [`Query::Listed`]; `next` continues, if the spans were not read to their end.
     Listed {
-        /// In the order of the ring.
         rows: Vec<(Row, RecordHash)>,
-        /// The last row looked at.
         next: Option<Row>,
     },
-    /// To [`Query::Page`].
     Page(Box<RecordPage>),
-    /// To [`Query::Lacking`].
     Lacking(Vec<Row>),
-    /// To [`Query::Hashes`]; `next` continues, if the arc was not read to its end.
     Hashes {
-        /// In the order of the ring.
         rows: Vec<(Row, RecordHash)>,
-        /// The last row looked at.
         next: Option<Row>,
     },
-    /// To [`Query::Verify`]; `next` continues, if the arc was not read to its end.
+    /// For [`Query::Verify`].
     Verified {
-        /// How many could be read.
+        /// The number of readable records.
         records: u64,
-        /// How many bytes they have.
+        /// Their total size.
         bytes: u64,
-        /// Those that could not.
         damaged: Vec<Row>,
-        /// Leaves that are not the sum of their rows, or may not be: those that were passed, but for those with damaged rows.
+        /// The leaves that do not, or may not, equal the sum of their rows. Leaves with corrupt rows are not
+        /// checked.
         leaves: Vec<u32>,
-        /// The last row looked at.
         next: Option<Row>,
     },
-    /// To [`Query::Conflicts`]; `next` continues, if the index was not read to its end.
     Conflicts {
-        /// In the order of the ring.
         rows: Vec<(Row, ConflictNote)>,
-        /// The last row looked at.
         next: Option<Row>,
     },
-    /// To [`Query::Garbage`]; `next` continues, if the index was not read to its end.
     Garbage {
-        /// In the order of the ring.
         rows: Vec<Reapable>,
-        /// The last row looked at.
         next: Option<Row>,
     },
-    /// To [`Query::Agreed`].
     Agreed {
-        /// Those that agree, and what of each can go.
+        /// The matching rows, and the purgeable part of each.
         rows: Vec<(Row, Reaped)>,
-        /// Where the partition stood after they were read.
+        /// The partition's epoch after the read.
         epoch: ReapEpoch,
     },
-    /// To [`Query::Epochs`], in the same order.
+    /// In request order.
     Epochs(Vec<ReapEpoch>),
-    /// To [`Query::KnownQuarantined`]; `next` continues, if not everything was looked at.
     KnownQuarantined {
-        /// In the order of the ring.
         rows: Vec<Row>,
-        /// The last row looked at.
         next: Option<Row>,
     },
-    /// To [`Query::Quarantined`]; `next` continues.
     Quarantined {
-        /// In the order of the ring.
         rows: Vec<(Row, QuarantineEntry)>,
-        /// The last row looked at.
         next: Option<Row>,
     },
 }
 
-/// A row of which something could be reaped.
+/// A row that can be purged in whole or in part.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reapable {
-    /// Which.
     pub row: Row,
-    /// The hash of its record.
     pub hash: RecordHash,
-    /// What could go.
     pub what: Reaped,
     /// Whether it has a pending proposal, which must be completed first (rule P17).
     pub is_pending: bool,

@@ -15,33 +15,31 @@ use super::view::{Damaged, HintBody, Hinted, StoreView, Stored};
 use crate::record::{Garbage, Record, RecordHash};
 use crate::row::Row;
 
-/// Everything that a store holds but what a node keeps of itself.
+/// All contents of a store, except the node's own persistent state.
 #[derive(Debug, Clone, Default)]
 pub struct MemoryStore {
-    /// Objects by row.
     pub objects: BTreeMap<Row, Arc<Record>>,
-    /// What is kept for absent owners.
+    /// Hints by owner and row.
     pub hints: BTreeMap<NodeId, BTreeMap<Row, HintBody>>,
     /// The conflict index.
     pub conflicts: BTreeMap<Row, ConflictNote>,
-    /// The index of what could be reaped.
+    /// The garbage index.
     pub garbage: BTreeMap<Row, Garbage>,
-    /// Reap epochs of partitions that were ever raised.
+    /// The purge epochs of the partitions that have ever advanced.
     pub epochs: BTreeMap<PartitionId, ReapEpoch>,
-    /// What was set aside.
     pub quarantined: BTreeMap<Row, QuarantineEntry>,
-    /// Rows whose objects cannot be read now.
+    /// Rows whose objects are unreadable.
     pub damaged: BTreeSet<Row>,
-    /// Hints that cannot be read now: for whom, and of which row.
+    /// Unreadable hints, by owner and row.
     pub damaged_hints: BTreeSet<(NodeId, Row)>,
-    /// A flaw: what cannot be read is taken for absent.
+    /// Deliberate bug: an unreadable object reads as absent.
     pub damage_is_absence: bool,
-    /// A flaw: leaves are not kept up with objects.
+    /// Deliberate bug: Merkle leaves are not updated.
     pub forgets_leaves: bool,
     leaves: Leaves,
 }
 
-/// Merkle leaves. There are very many and nearly all are zero, and a root asks for all of its own.
+/// Sparse Merkle leaves. Nearly all are zero, and computing a root covers every leaf of its partition.
 #[derive(Debug, Clone)]
 struct Leaves {
     values: BTreeMap<u32, u128>,
@@ -71,7 +69,6 @@ impl Leaves {
 }
 
 impl MemoryStore {
-    /// Writes one row.
     pub fn apply(&mut self, change: &Change) {
         match change {
             Change::Object { row, record, .. } => {
@@ -96,7 +93,6 @@ impl MemoryStore {
         }
     }
 
-    /// Forgets what is kept for an owner under a row.
     pub fn forget_hint(&mut self, owner: NodeId, row: &Row) {
         self.damaged_hints.remove(&(owner, row.clone()));
         if let Some(rows) = self.hints.get_mut(&owner) {
@@ -107,7 +103,7 @@ impl MemoryStore {
         }
     }
 
-    /// What is kept for an owner under a row; a mark stands for the object.
+    /// The record of a hint. A mark resolves to the object.
     pub fn hinted(&self, owner: NodeId, row: &Row) -> Option<Arc<Record>> {
         match self.hints.get(&owner)?.get(row)? {
             HintBody::Full(record) => Some(Arc::clone(record)),
@@ -115,23 +111,22 @@ impl MemoryStore {
         }
     }
 
-    /// What was kept of a row, unless it is damaged.
+    /// The hint's body, unless it is corrupt.
     fn readable(&self, owner: NodeId, row: &Row, body: &HintBody) -> Option<HintBody> {
         (!self.damaged_hints.contains(&(owner, row.clone()))).then(|| body.clone())
     }
 
-    /// How many hints are kept.
     pub fn hint_count(&self) -> usize {
         self.hints.values().map(BTreeMap::len).sum()
     }
 
-    /// The leaves that are not zero, as they are kept.
+    /// The stored non-zero leaves.
     pub fn leaves(&self) -> BTreeMap<u32, u128> {
         let values = self.leaves.values.iter().filter(|(_, value)| **value != 0);
         values.map(|(&leaf, &value)| (leaf, value)).collect()
     }
 
-    /// The leaves that are not zero, by looking at every object.
+    /// The non-zero leaves, recomputed from the objects.
     pub fn leaves_by_objects(&self) -> BTreeMap<u32, u128> {
         let mut leaves: BTreeMap<u32, u128> = BTreeMap::new();
         for (row, record) in &self.objects {
@@ -141,18 +136,18 @@ impl MemoryStore {
         leaves
     }
 
-    /// The conflict index, by looking at every object.
+    /// The conflict index, recomputed from the objects.
     pub fn conflicts_by_objects(&self) -> BTreeMap<Row, ConflictNote> {
         let noted = self.objects.iter().filter_map(|(row, record)| Some((row.clone(), record.conflict()?)));
         noted.collect()
     }
 
-    /// The index of what could be reaped, by looking at every object.
+    /// The garbage index, recomputed from the objects.
     pub fn garbage_by_objects(&self) -> BTreeMap<Row, Garbage> {
         self.objects.iter().filter_map(|(row, record)| Some((row.clone(), record.garbage()?))).collect()
     }
 
-    /// The rows of an arc, damaged ones among them, after a row.
+    /// The objects in a token range after a cursor, including corrupt ones.
     fn rows(
         &self,
         first: Token,
@@ -163,7 +158,7 @@ impl MemoryStore {
     }
 }
 
-/// What an index has of an arc, after a row.
+/// The entries in a token range after a cursor.
 fn within<'a, V>(
     index: &'a BTreeMap<Row, V>,
     first: Token,
@@ -217,7 +212,7 @@ impl StoreView for MemoryStore {
         after: Option<&Row>,
         limit: usize,
     ) -> Result<Vec<(Row, Arc<Record>)>, Damaged> {
-        // A damaged row is passed over: it must not keep its neighbours from being compared.
+        // Skip corrupt rows, so that they do not block anti-entropy for their neighbours.
         let found = self.rows(first, last, after).filter(|(row, _)| !self.damaged.contains(row));
         Ok(found.take(limit).map(|(row, record)| (row.clone(), Arc::clone(record))).collect())
     }

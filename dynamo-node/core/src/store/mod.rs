@@ -48,56 +48,50 @@ use crate::durable::Kept;
 pub use crate::ids::Ticket;
 use crate::row::Row;
 
-/// Anything that the core may ask of the store.
+/// A request from the core to the store.
+///
+/// Unless noted otherwise, it completes with `Applied` and then `Synced`, or with `Failed`, having changed
+/// nothing. Only [`Self::Lane`] has a choice of durability; all other writes are synced.
 #[derive(Debug, Clone, PartialEq)]
 pub enum StoreOp {
-    /// A read-merge-write of one row: `Applied`, then `Synced`; or `Failed`, having changed nothing.
+    /// A read-merge-write of one row.
     Lane(LaneOp),
-    /// Removes a part of an old copy, always synced: `Applied`, then `Synced`; or `Failed`, having changed nothing. It
-    /// is run in the partition's lane, after what was submitted there before, and is never refused for want of room.
+    /// Deletes part of an old copy. It runs in order in the partition's shard, and is never rejected for lack
+    /// of space.
     Sweep(Sweep),
-    /// Raises a partition's reap epoch, in its lane, always synced: `Applied`, then `Synced`; or `Failed`, having changed nothing.
+    /// Advances a partition's purge epoch, in its shard.
     Raise(Raise),
-    /// Sets a part of a partition aside, as a sweep removes it.
+    /// Like a sweep, but moves the rows into quarantine.
     Quarantine(Quarantine),
-    /// Forgets what was set aside of a row, always synced: `Synced`; or `Failed`.
+    /// Deletes a quarantined record. Does not report `Applied`.
     ForgetQuarantined {
-        /// Which.
         row: Row,
     },
-    /// Sets a Merkle leaf right that is not the sum of its rows, always synced: `Applied`, then `Synced`; or `Failed`.
+    /// Recomputes a Merkle leaf from its rows.
     MendLeaf {
-        /// The partition that it lies in.
         partition: PartitionId,
-        /// Which.
         leaf: u32,
     },
-    /// Changes nothing: `Synced` when everything is that was applied to the partition before.
+    /// Changes nothing, and reports `Synced` once all earlier writes to the partition are durable.
     Barrier {
-        /// Which.
         partition: PartitionId,
-        /// Its first token.
+        /// The partition's first token.
         first: Token,
     },
-    /// Reads: `Applied` or `Failed`, never `Synced`.
+    /// A read. Never reports `Synced`.
     Query(Query),
-    /// Keeps what a node must know of itself at its next start, always synced: `Synced` or `Failed`.
+    /// Persists the state that the node needs at its next start. Does not report `Applied`.
     Keep(Box<Kept>),
 }
 
-/// What an operation brought, told with `Applied`.
+/// The result of a [`StoreOp`], reported with `Applied`.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Outcome {
-    /// To [`StoreOp::Lane`].
     Lane(Effected),
-    /// To [`StoreOp::Sweep`].
     Swept(Swept),
-    /// To [`StoreOp::Raise`].
     Raised(Raised),
-    /// To [`StoreOp::Quarantine`].
     QuarantineProgress(QuarantineProgress),
-    /// To [`StoreOp::MendLeaf`]: whether it was wrong.
+    /// For [`StoreOp::MendLeaf`]: whether the leaf was wrong.
     Mended(bool),
-    /// To [`StoreOp::Query`].
     Query(Found),
 }

@@ -26,124 +26,106 @@ use crate::version::{Actor, Dot, Stamp};
 /// One operation on one row.
 #[derive(Debug, Clone, PartialEq)]
 pub struct LaneOp {
-    /// Which row.
     pub row: Row,
-    /// The partition it lies in: whose minter is used, and whose reap epoch counts.
+    /// The row's partition, which selects the minter and the purge epoch.
     pub partition: PartitionId,
-    /// Its arc.
+    /// The partition's token range.
     pub arc: TokenRange,
-    /// What `Synced` must have reached (rule P11).
+    /// The durability required before `Synced` is reported (rule P11).
     pub durability: Durability,
-    /// What to do.
     pub kind: OpKind,
 }
 
-/// What to do with a row.
 #[derive(Debug, Clone, PartialEq)]
 pub enum OpKind {
-    /// Mint a write on everything held of the row (rule P1), and keep the result.
+    /// Create a new version on the merge of the row's object and hints (rule P1), and store the result.
     Coordinate {
-        /// The client's write.
         write: Box<Write>,
-        /// The actor to take if the partition has no minter, or has to change it.
+        /// The actor to use if the partition has no minter, or must replace it.
         fresh: Actor,
-        /// Whether this node is an owner: the result is its object, and absent owners are marked. If not, the result
-        /// is kept whole as a hint for the first absent owner.
+        /// An owner stores the result as its object, with a mark for each absent owner. A fallback stores it
+        /// as a full hint for the first absent owner.
         as_owner: bool,
-        /// Owners known to be absent.
+        /// The unreachable owners that get a hint.
         absent: Vec<NodeId>,
-        /// How far the record may grow.
         bounds: Bounds,
     },
-    /// The same for convergent updates (rule P18).
+    /// Like [`Self::Coordinate`], for convergent updates (rule P18).
     Update {
-        /// The updates, and what was read for them.
         batch: Box<UpdateBatch>,
-        /// As in [`Self::Coordinate`].
         fresh: Actor,
-        /// As in [`Self::Coordinate`].
         as_owner: bool,
-        /// Owners known to be absent.
         absent: Vec<NodeId>,
     },
-    /// Merge a record into the object: this node is an owner.
+    /// Merge a replicated record into the object, as an owner.
     Merge {
-        /// What another node holds.
         record: Arc<Record>,
-        /// The reap epoch before it was read there.
+        /// The sender's purge epoch before it read the record.
         stamped: u64,
     },
-    /// The same for a record as its coordinator stored it. Where it becomes the object, these very bytes are stored.
+    /// Like [`Self::Merge`], for a pre-encoded record. If the merge equals it, its bytes are stored as they
+    /// are.
     ///
     /// A store need not report `Applied` unless there are losses or the record was outranked.
     MergeEncoded {
-        /// What the coordinator holds.
         encoded: Encoded,
-        /// The reap epoch before it was read there.
+        /// The sender's purge epoch before it read the record.
         stamped: u64,
     },
-    /// Merge a record into the object, or set a damaged object aside for it: the record is the merge of what so many
-    /// other owners hold that it lacks nothing acknowledged (invariant D4).
+    /// Like [`Self::Merge`], but replaces a corrupt object. The record must merge enough other owners to
+    /// contain every acknowledged write (invariant D4).
     Refill {
-        /// What the others hold.
         record: Arc<Record>,
-        /// The reap epoch before it was read there.
+        /// The purge epoch before those owners were read.
         stamped: u64,
     },
-    /// Merge a record into what is kept for an absent owner; or mark that the owner lacks the object.
+    /// Merge a record into an owner's hint, or store a mark.
     Keep {
-        /// For whom.
         owner: NodeId,
-        /// What.
         body: HintBody,
-        /// The reap epoch before it was read, wherever that was.
+        /// The purge epoch before the record was read.
         stamped: u64,
     },
-    /// Forget what is kept for an owner if it is still what the owner confirmed; whatever came since stays.
+    /// Delete a hint, unless it has changed since it was delivered.
     ForgetIf {
-        /// For whom.
         owner: NodeId,
-        /// The hash of the record that was delivered.
         hash: RecordHash,
     },
-    /// Put a record in the place of whatever is kept of the row for absent owners and cannot be read: the merge of what so many owners
-    /// hold that it lacks nothing acknowledged (invariant D4).
+    /// Replace the row's corrupt hints. The record must merge enough owners to contain every acknowledged
+    /// write (invariant D4).
     RefillHints {
-        /// What the owners hold.
         record: Arc<Record>,
-        /// The reap epoch before it was read there.
+        /// The purge epoch before those owners were read.
         stamped: u64,
     },
-    /// Forget what is kept for an owner if it cannot be read: a mark whose object is damaged, since the owner finds the row at the
-    /// others; and a damaged record if its loss is accepted.
+    /// Delete an unreadable hint. A mark of a corrupt object is always deleted, since other replicas have the
+    /// row.
     ForgetUnreadable {
-        /// For whom.
         owner: NodeId,
-        /// Whether a record may be lost by it that was acknowledged.
+        /// Whether to delete a corrupt hint too, which may lose an acknowledged write.
         accepts_loss: bool,
     },
-    /// Remove garbage that no owner needs any more, if the object is still what was agreed on (rule P9).
+    /// Purge garbage, if the object is still the one that the owners agreed on (rule P9).
     Reap {
         /// The hash of the record that all owners held.
         hash: RecordHash,
-        /// What goes.
         what: Reaped,
-        /// The epoch that every member has reached; a store that has not is not the one that answered, and reaps nothing.
+        /// The epoch that every member has confirmed. A store below it is not the one that confirmed, and
+        /// purges nothing.
         epoch: u64,
     },
-    /// Remove the object whatever it is: its bucket was deleted.
+    /// Delete the object unconditionally, because its bucket was deleted.
     Drop,
     /// Act as an acceptor (rule P17). The resulting record tells whether the motion was granted.
     Vote {
-        /// What the proposer asks.
         motion: Box<Motion>,
-        /// The reap epoch of its round.
+        /// The purge epoch of the round.
         stamped: u64,
     },
 }
 
 impl OpKind {
-    /// How many bytes of values it brings.
+    /// The total size of the values that the operation carries.
     pub fn value_bytes(&self) -> usize {
         match self {
             Self::Coordinate { write, .. } => write.content.value_bytes(),
@@ -160,27 +142,27 @@ impl OpKind {
         }
     }
 
-    /// Whether it is done even if there is no room: it only removes.
+    /// Whether the operation only deletes, and so is allowed on a full disk.
     pub fn makes_room(&self) -> bool {
         matches!(self, Self::ForgetIf { .. } | Self::ForgetUnreadable { .. } | Self::Reap { .. } | Self::Drop)
     }
 }
 
-/// What a reaping takes out of a record.
+/// The part of a record that a purge removes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reaped {
-    /// All of it.
+    /// The whole record.
     Record,
-    /// The entries of these actors.
+    /// The clock entries of these actors.
     Entries(Vec<Actor>),
-    /// These siblings, which have expired beside others that have not.
+    /// These expired siblings, while others remain.
     Siblings(Vec<Dot>),
     /// What expires at the next deadline of a typed key.
     Expiry(#[serde(with = "MessageSince::<3>")] ()),
 }
 
 impl Reaped {
-    /// What both let go of the same record: whose clock is behind lets go of less.
+    /// The smaller of two owners' purges of the same record. An owner with a slower clock allows less.
     #[must_use]
     pub fn or_less(self, other: Self) -> Self {
         match (self, other) {
@@ -193,20 +175,19 @@ impl Reaped {
     }
 }
 
-/// What an operation did.
+/// The result of a [`LaneOp`].
 #[derive(Debug, Clone, PartialEq)]
 pub struct Effected {
-    /// What is held of the row now, as far as the operation concerned it; `None`: nothing.
+    /// The resulting object or hint, whichever the operation addressed. `None`: there is none.
     pub record: Option<Arc<Record>>,
-    /// The dot that a [`OpKind::Coordinate`] minted; `None`: the request was known, nothing was minted.
+    /// The dot that [`OpKind::Coordinate`] created. `None` for a duplicate request.
     pub minted: Option<Dot>,
     /// `record` as a [`OpKind::Coordinate`] or [`OpKind::Vote`] stored it, if it changed the object.
     pub encoded: Option<Encoded>,
-    /// Whether a [`OpKind::ForgetIf`] or [`OpKind::ForgetUnreadable`] forgot.
+    /// Whether [`OpKind::ForgetIf`] or [`OpKind::ForgetUnreadable`] deleted the hint.
     pub forgot: bool,
-    /// What the change cost.
     pub losses: Losses,
-    /// The reap epoch before anything was read.
+    /// The purge epoch before the operation.
     pub stamped: u64,
     /// Whether a [`OpKind::Reap`] or [`OpKind::Drop`] removed anything.
     pub removed: bool,
@@ -217,7 +198,7 @@ pub struct Effected {
 }
 
 impl Effected {
-    /// Nothing was done to what is held.
+    /// A result with this record and nothing else to report.
     pub fn holding(record: Option<Arc<Record>>) -> Self {
         let losses = Losses::default();
         Self {
@@ -234,13 +215,13 @@ impl Effected {
     }
 }
 
-/// The minters of a lane: who mints for each of its partitions. They live in memory only (rule P1).
+/// The minter of each partition in a store shard. They are never persisted (rule P1).
 pub type Minters = BTreeMap<PartitionId, Minter>;
 
-/// Runs one operation against what its lane can see.
+/// Computes the result and changes of one operation.
 ///
-/// On failure nothing is to be written, and the partition's minter is gone: a node that cannot read what it wrote must
-/// not count on from it.
+/// On failure nothing is to be written. A storage error also drops the partition's minter, since an actor
+/// that cannot read its own writes must not continue.
 pub fn run<S: StoreView + ?Sized>(
     op: LaneOp,
     store: &S,
@@ -284,7 +265,7 @@ fn run_kind<S: StoreView + ?Sized>(op: LaneOp, store: &S, minters: &mut Minters)
             with(raised, refill(store, minters, &row, partition, &record))
         }
         OpKind::Keep { owner, body, stamped } => {
-            // A mark brings nothing along: what it stands for is here.
+            // A mark refers to the local object, so it needs no epoch check.
             let is_whole = matches!(body, HintBody::Full(_));
             let raised = if is_whole { admit(store, place(false), stamped)? } else { None };
             with(raised, keep(store, &row, owner, body))
@@ -305,7 +286,7 @@ fn run_kind<S: StoreView + ?Sized>(op: LaneOp, store: &S, minters: &mut Minters)
     }
 }
 
-/// A change of the epoch goes into the batch of what it lets in.
+/// Adds an epoch change to the batch of the record that caused it.
 fn with(raised: Option<Change>, done: Done) -> Done {
     let (effected, mut changes) = done?;
     changes.extend(raised);
@@ -314,7 +295,7 @@ fn with(raised: Option<Change>, done: Done) -> Done {
 
 pub(super) type Done = Result<(Effected, Vec<Change>), StoreFailure>;
 
-/// `encoded` is that of `record`.
+/// `encoded` is the encoding of `record`, if known.
 fn merge<S: StoreView + ?Sized>(
     store: &S,
     before: Option<&Arc<Record>>,
@@ -365,21 +346,21 @@ fn refill<S: StoreView + ?Sized>(
     if let Ok(before) = store.object(row) {
         return merge(store, before.as_ref(), row, record, None);
     }
-    // A record is set aside: the partition's next write is minted by another actor (rule P1).
+    // Discarding a record requires a new actor (rule P1).
     minters.remove(&partition);
     let (effected, mut changes) = merge(store, None, row, record, None)?;
     for change in &mut changes {
         if let Change::Leaf { leaf, delta } = change {
-            // The row's own share is not known any more: the leaf is built anew on those of the others.
+            // The corrupt row's contribution is unknown, so recompute the leaf from the other rows.
             let others = sum_of_leaf(store, *leaf, |other| other != row)?;
             *delta = delta.wrapping_add(others).wrapping_sub(store.leaf(*leaf));
         }
         if let Change::Object { replaces, .. } = change {
-            // How much there was is not known here; a store that counts bytes knows how long the damaged row is.
+            // The old size is unknown here. A store that counts bytes looks it up itself.
             *replaces = Some(0);
         }
     }
-    // Nor in which indexes it was.
+    // The old index entries are unknown too, so overwrite them.
     changes.push(Change::Conflict { row: row.clone(), note: record.conflict() });
     changes.push(Change::Garbage { row: row.clone(), garbage: record.garbage() });
     Ok((effected, changes))
@@ -393,7 +374,7 @@ fn keep<S: StoreView + ?Sized>(store: &S, row: &Row, owner: NodeId, body: HintBo
             outranked_by = outranking(&kept, &record);
             HintBody::Full(joined(Some(kept), &record))
         }
-        // A whole record says more than a mark.
+        // A mark never replaces a full hint.
         (Some(HintBody::Full(kept)), HintBody::Mark) => HintBody::Full(kept),
         (_, body) => body,
     };
@@ -422,7 +403,7 @@ fn forget_if<S: StoreView + ?Sized>(
         return Ok((Effected::holding(now), Vec::new()));
     }
     if matches!(body, HintBody::Full(_)) {
-        // A record is forgotten: the partition's next write is minted by another actor (rule P1).
+        // Discarding a record requires a new actor (rule P1).
         minters.remove(&partition);
     }
     let forget = Change::Hint { owner, row: row.clone(), body: None, existed: true };
@@ -445,7 +426,7 @@ fn refill_hints<S: StoreView + ?Sized>(
     };
     let changes: Vec<Change> = owners.filter(|&owner| store.hint(owner, row).is_err()).map(refill).collect();
     if !changes.is_empty() {
-        // A record is replaced that may have held more: the partition's next write is minted by another actor (rule P1).
+        // The replaced hint may have had more writes, which requires a new actor (rule P1).
         minters.remove(&partition);
     }
     (Effected::holding(None), changes)
@@ -467,13 +448,13 @@ fn forget_unreadable<S: StoreView + ?Sized>(
     if !goes {
         return (Effected::holding(None), Vec::new());
     }
-    // What this node minted may have been in it: the partition's next write is minted by another actor (rule P1).
+    // The hint may have had this node's own writes, which requires a new actor (rule P1).
     minters.remove(&partition);
     let forget = Change::Hint { owner, row: row.clone(), body: None, existed: true };
     (Effected { forgot: true, ..Effected::holding(None) }, vec![forget])
 }
 
-/// Writes an object with its leaf and its place in the conflict index, unless it is what is there. The object is the last change.
+/// Writes a changed object with its leaf and index entries. The object is the last change.
 pub(super) fn put_object<S: StoreView + ?Sized>(
     store: &S,
     row: &Row,
@@ -514,7 +495,7 @@ fn unfit(row: &Row, why: &dyn std::fmt::Display) -> StoreFailure {
     StoreFailure::Damaged(format!("refusing to store an invalid record for {row:?}: {why}"))
 }
 
-/// Writes a hint unless it is what is there.
+/// Writes a hint, unless it is unchanged.
 pub(super) fn put_hint<S: StoreView + ?Sized>(
     store: &S,
     row: &Row,

@@ -8,7 +8,7 @@ use super::view::{Damaged, StoreView};
 use crate::record::{Encoded, RecordHash};
 use crate::row::Row;
 
-/// Which records a page holds.
+/// A request for one page.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PageRead {
     /// Where to read, in ring order.
@@ -19,20 +19,19 @@ pub struct PageRead {
     pub until: Option<Row>,
     /// What the receiver holds there, in ring order. Equal records are left out.
     pub known: Vec<(Row, RecordHash)>,
-    /// The most rows to read.
     pub rows_max: usize,
-    /// The most bytes that the page's records may have.
+    /// The maximum total size of the page's records.
     pub bytes_max: usize,
 }
 
 /// Records in ring order.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct RecordPage {
-    /// Those that the receiver lacks.
+    /// The records that the receiver lacks.
     pub records: Vec<(Row, Encoded)>,
-    /// Rows that it lacks and that are corrupt at the source.
+    /// Rows that the receiver lacks, but that are corrupt at the source.
     pub corrupt: Vec<Row>,
-    /// The reap epoch before anything was read (rule P9).
+    /// The purge epoch before the read (rule P9).
     pub stamped: u64,
     /// `None`: the spans were read to their end.
     pub next: Option<NextPage>,
@@ -41,7 +40,6 @@ pub struct RecordPage {
 /// Where the next page starts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NextPage {
-    /// After this row.
     pub after: Option<Row>,
     /// The size of the record that did not fit, or zero.
     pub bytes_min: usize,

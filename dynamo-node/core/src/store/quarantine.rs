@@ -16,31 +16,30 @@ use super::view::{HintBody, StoreView, joined};
 use crate::row::Row;
 use crate::time::Timestamp;
 
-/// A step of setting a partition aside.
+/// One step of quarantining a partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Quarantine {
-    /// Which partition: its minter is dropped, so that its next write is minted by another actor (rule P1).
+    /// Its minter is dropped, so that the next write uses a new actor (rule P1).
     pub partition: PartitionId,
-    /// Its arc.
     pub arc: TokenRange,
-    /// Where the others stand: its epoch when nothing is left of it.
+    /// The peers' epoch, which the partition adopts once it is empty.
     pub to: u64,
-    /// So many rows at most, and one at least.
+    /// The maximum objects per step. Zero counts as one.
     pub rows_max: usize,
-    /// When.
+    /// The time to record in the entries.
     pub at: Timestamp,
 }
 
-/// What a step did.
+/// The result of one step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct QuarantineProgress {
-    /// How many records were set aside.
+    /// The number of quarantined records.
     pub records: u64,
-    /// Whether more is left. If not, the partition is empty and stands at the epoch that was wanted.
+    /// Whether rows remain. If not, the partition is empty and at the target epoch.
     pub more: bool,
 }
 
-/// Runs a step against what its lane can see.
+/// Computes the result and changes of one step.
 pub fn quarantine<S: StoreView + ?Sized>(
     step: &Quarantine,
     store: &S,
@@ -57,7 +56,7 @@ pub fn quarantine<S: StoreView + ?Sized>(
     if !swept.more {
         for (owner, _) in store.hinted_owners() {
             for (row, body) in store.hints_within(owner, arc.first, arc.last)? {
-                // Marks go with the objects that they stand for: the sweep has them.
+                // The sweep deletes marks together with their objects.
                 let record = match body {
                     Some(HintBody::Mark) => continue,
                     Some(HintBody::Full(record)) => Some(record),

@@ -10,166 +10,129 @@ use crate::record::RecordHash;
 use crate::row::Row;
 use crate::time::Timestamp;
 
-/// How many entries of the index of what could go are looked at for each that is wanted. Most of them may be of values that
-/// expire some day: a look must neither take long nor stop short of what is dead.
+/// The garbage index entries examined per requested row. Most may be values that have yet to expire, so this
+/// balances the length of a read against finding the dead records.
 pub const PASSED_OVER_MAX: usize = 16;
 
-/// What to read.
+/// A read of the store. Paged queries return at most `limit` rows, starting after the row `after`.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Query {
-    /// Everything held of a row: the merge of its object and every hint.
+    /// The merge of a row's object and all its hints.
     Held {
-        /// Which.
         row: Row,
-        /// The partition that it lies in.
         partition: PartitionId,
     },
-    /// The same, unless the object is all that is held and is what the hash says.
+    /// Like [`Self::Held`], but omits the record if the object has the known hash and hints add nothing.
     HeldUnless {
-        /// Which.
         row: Row,
-        /// The partition that it lies in.
         partition: PartitionId,
-        /// The hash of what whoever asks holds.
+        /// The hash of the requester's record.
         known: RecordHash,
     },
-    /// Everything held of several rows of one partition.
+    /// Like [`Self::Held`], for several rows of one partition.
     HeldMany {
-        /// Which.
         rows: Vec<Row>,
-        /// The partition that they lie in.
         partition: PartitionId,
-        /// At most so many records.
         limit: usize,
     },
     /// The objects of all buckets, corrupt ones included.
     Scan {
-        /// Where to read, in ring order.
+        /// In ring order.
         ranges: Vec<TokenRange>,
-        /// The most rows to read, of any bucket.
+        /// The maximum rows to read, from any bucket.
         limit: usize,
     },
-    /// The same of the hints for all owners.
+    /// Like [`Self::Scan`], for the hints of all owners.
     ScanHints {
-        /// Where to read.
         range: TokenRange,
-        /// How the ring is cut.
         partitions: Partitions,
-        /// The most hints to read for each owner, of any bucket.
+        /// The maximum hints to read per owner, from any bucket.
         limit: usize,
     },
-    /// What is kept for an owner, with the records to deliver.
+    /// An owner's hints, with the records to deliver.
     Hints {
-        /// For whom.
         owner: NodeId,
-        /// Only what lies after this row.
         after: Option<Row>,
-        /// At most so many.
         limit: usize,
-        /// How the ring is cut.
         partitions: Partitions,
     },
-    /// For whom anything is kept, and how much.
+    /// The number of hints for each owner that has any.
     HintedOwners,
     /// The Merkle roots of several partitions.
     Roots {
-        /// Which, with their arcs.
         partitions: Vec<(PartitionId, TokenRange)>,
     },
     /// The sums of several spans of leaves.
     Sums {
-        /// Which.
         spans: Vec<Span>,
     },
-    /// The rows of several spans of leaves with their record hashes, without their values being looked at.
+    /// The rows and record hashes in several spans, without decoding the values.
     Listed {
-        /// Which, in the order of the ring.
+        /// In ring order.
         spans: Vec<Span>,
-        /// Only those after this row.
         after: Option<Row>,
-        /// At most so many.
         limit: usize,
     },
     /// A page of records for a peer that streams them.
     Page {
-        /// The partition that they lie in.
         partition: PartitionId,
-        /// Which.
         read: Box<PageRead>,
     },
-    /// Of these rows, those whose object here is not what the hash says, without their values being looked at. One that is
-    /// damaged counts as what it should be: it waits to be refilled, and nothing else does.
+    /// The given rows whose local hash differs, without decoding the values. A corrupt row is compared by its
+    /// stored hash, so that it awaits repair without blocking anti-entropy.
     Lacking {
-        /// Rows and the hashes of the other side's records.
+        /// The peer's rows and record hashes.
         rows: Vec<(Row, RecordHash)>,
     },
-    /// The hashes of an arc's objects, without their values being looked at.
+    /// The record hashes in a token range, without decoding the values.
     Hashes {
-        /// Which.
         arc: TokenRange,
-        /// Only those after this row.
         after: Option<Row>,
-        /// At most so many.
         limit: usize,
     },
-    /// Objects read back whole, to see whether they can be, and whether the leaves are their sums.
+    /// Reads objects in full, to find corrupt rows and wrong Merkle leaves.
     Verify {
-        /// Which.
         arc: TokenRange,
-        /// Only those after this row.
         after: Option<Row>,
-        /// At most so many.
         limit: usize,
     },
-    /// The conflict index, without those whose siblings have expired but for one: nobody reads a conflict there.
+    /// The conflict index, without rows that have at most one unexpired sibling.
     Conflicts {
-        /// Only what lies after this row.
         after: Option<Row>,
-        /// At most so many.
         limit: usize,
-        /// What has expired by now is no sibling any more.
+        /// The time at which expiry is evaluated.
         wall: Timestamp,
     },
-    /// What of an arc could be reaped by now.
+    /// The purgeable rows in a token range.
     Garbage {
-        /// Which.
         arc: TokenRange,
-        /// Only what lies after this row.
         after: Option<Row>,
-        /// At most so many; [`PASSED_OVER_MAX`] times as many entries of the index are looked at.
+        /// Up to [`PASSED_OVER_MAX`] times as many index entries are examined.
         limit: usize,
-        /// What has expired by now is dead.
+        /// The time at which expiry is evaluated.
         wall: Timestamp,
     },
-    /// Of these rows of one partition, those whose object here is what the hash says, and what of them can be reaped by this node's
-    /// clock.
+    /// The given rows whose local hash matches, with the part of each that is purgeable by this node's clock.
     Agreed {
-        /// Which partition.
         partition: PartitionId,
-        /// Rows and hashes.
         rows: Vec<(Row, RecordHash)>,
-        /// What has expired by now may go.
+        /// The time at which expiry is evaluated.
         wall: Timestamp,
     },
-    /// The reap epochs of several partitions.
+    /// The purge epochs of several partitions.
     Epochs {
-        /// Which.
         partitions: Vec<PartitionId>,
     },
-    /// Of what was set aside of an arc: the rows that hold nothing but what is held here otherwise, or was replaced by it.
+    /// The quarantined rows in a token range whose writes the live record has all seen.
     KnownQuarantined {
-        /// Which.
         arc: TokenRange,
-        /// Only what lies after this row.
         after: Option<Row>,
-        /// Look at so many rows at most.
+        /// The maximum rows to examine.
         limit: usize,
     },
-    /// What was set aside.
+    /// The quarantined records.
     Quarantined {
-        /// Only what lies after this row.
         after: Option<Row>,
-        /// At most so many.
         limit: usize,
     },
 }

@@ -11,8 +11,8 @@ use super::view::StoreView;
 use crate::record::{Record, RecordHash};
 use crate::row::Row;
 
-/// A store that does not stand where all have said that they stand, or holds something newer, keeps it: the next reaping asks
-/// again.
+/// Purges a row, unless the store is below the confirmed epoch or the record has changed. The next round then
+/// retries.
 pub(super) fn reap<S: StoreView + ?Sized>(
     store: &S,
     row: &Row,
@@ -55,8 +55,8 @@ fn trim<S: StoreView + ?Sized>(
     Ok(trimmed)
 }
 
-/// A record is removed outside of a reaping. Its row is never written again, so that the partition's actor may mint on: what was
-/// minted for other rows is theirs alone (rule P1).
+/// Deletes a row of a deleted bucket. The partition keeps its actor: the row is never written again, and the
+/// clocks of other keys are unaffected (rule P1).
 pub(super) fn drop_object<S: StoreView + ?Sized>(store: &S, row: &Row) -> Done {
     let mut changes = Vec::new();
     let removed = match store.object(row) {
@@ -76,7 +76,7 @@ pub(super) fn drop_object<S: StoreView + ?Sized>(store: &S, row: &Row) -> Done {
     Ok((Effected { removed, ..Effected::holding(None) }, changes))
 }
 
-/// Takes an object away with its share of the leaf and its places in the indexes; `None`: what it was cannot be read.
+/// Deletes an object, its leaf contribution and its index entries. `before` is `None` if it is corrupt.
 fn remove_object(row: &Row, before: Option<&Arc<Record>>, share: u128, changes: &mut Vec<Change>) {
     changes.push(Change::Leaf { leaf: leaf_of(row.token()), delta: 0_u128.wrapping_sub(share) });
     if before.is_none_or(|before| before.is_conflict()) {
@@ -89,7 +89,7 @@ fn remove_object(row: &Row, before: Option<&Arc<Record>>, share: u128, changes: 
     changes.push(Change::Gone { row: row.clone(), bytes });
 }
 
-/// Sets a leaf to the sum of its readable rows. Says whether it was another.
+/// Sets a leaf to the sum of its readable rows. Returns whether it was wrong.
 pub fn mend_leaf<S: StoreView + ?Sized>(leaf: u32, store: &S) -> Result<(bool, Vec<Change>), StoreFailure> {
     let (is, ought) = (store.leaf(leaf), sum_of_leaf(store, leaf, |_| true)?);
     let delta = ought.wrapping_sub(is);
@@ -97,7 +97,7 @@ pub fn mend_leaf<S: StoreView + ?Sized>(leaf: u32, store: &S) -> Result<(bool, V
     Ok((delta != 0, changes))
 }
 
-/// The sum of a leaf over those of its readable objects that count.
+/// The sum of a leaf's readable objects that match the predicate.
 pub(super) fn sum_of_leaf<S: StoreView + ?Sized>(
     store: &S,
     leaf: u32,

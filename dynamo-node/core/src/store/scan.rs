@@ -13,11 +13,10 @@ use crate::row::Row;
 /// One node's version of a row.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ScanEntry {
-    /// The row.
     pub row: Row,
     /// Its record. The values may have been emptied, so it must never be stored. `None`: the row is corrupt.
     pub record: Option<Arc<Record>>,
-    /// For a hint, the reap epoch before it was read.
+    /// For a hint, the purge epoch before the read.
     pub hint_stamped: Option<u64>,
 }
 
@@ -30,7 +29,7 @@ pub struct ScanChunk {
     pub until: Token,
     /// How many rows were read, of any bucket.
     pub rows: usize,
-    /// How many bytes they had.
+    /// Their total size.
     pub bytes: u64,
 }
 
@@ -79,7 +78,7 @@ pub(super) fn hints<S: StoreView + ?Sized>(
             if row.token() > chunk.until || body == Some(HintBody::Mark) {
                 continue;
             }
-            // A stamp may be too old, never too new, so the hint is read again after the epoch.
+            // A record's epoch may be too old, but never too new, so reread the hint after the epoch.
             let hint_stamped = Some(store.epoch(partitions.of(row.token())).raised);
             let record = match store.hint(owner, &row) {
                 Ok(Some(HintBody::Full(record))) => Some(record),

@@ -8,8 +8,8 @@ use super::view::{HintBody, StoreView};
 use crate::record::{Content, Record};
 use crate::version::Dot;
 
-/// Whether changes put a value where there was none, or another in the place of one. Deletions do not, nor does one value in the
-/// place of several siblings; what it comes to is asked rather than who wants it, so that all owners of a key answer alike.
+/// Whether the changes store a new value. Deletes do not, nor does resolving several siblings into one. This
+/// depends on the result instead of the kind of operation, so that all owners of a key decide alike.
 pub fn takes_room<S: StoreView + ?Sized>(changes: &[Change], store: &S) -> bool {
     changes.iter().any(|change| match change {
         Change::Object { row, record, .. } => {

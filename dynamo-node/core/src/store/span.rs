@@ -9,31 +9,29 @@ use shared::token::Token;
 
 use super::change::{leaf_ends, leaf_of};
 
-/// Into how many a span is cut on the way down: three levels from a partition's root to its leaves at Q=64, two at Q=1,024.
+/// Children per span. A partition's tree has three levels below its root at Q=64, and two at Q=1,024.
 pub const FAN_OUT: u32 = 16;
 
-/// So many leaves, from the first on.
+/// A contiguous range of Merkle leaves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Span {
-    /// The first leaf.
     pub first: u32,
-    /// How many there are; at least one.
+    /// The number of leaves; at least one.
     pub leaves: u32,
 }
 
 impl Span {
-    /// The leaves that an arc is made of.
+    /// The leaves that cover a token range.
     pub fn of(arc: TokenRange) -> Self {
         let (first, last) = (leaf_of(arc.first), leaf_of(arc.last));
         Self { first, leaves: last.saturating_sub(first) + 1 }
     }
 
-    /// Whether there is nothing to cut any more.
     pub fn is_leaf(self) -> bool {
         self.leaves <= 1
     }
 
-    /// The spans that it is cut into, in order.
+    /// The child spans, in order.
     pub fn children(self) -> impl Iterator<Item = Self> {
         let each = self.leaves.div_ceil(FAN_OUT).max(1);
         let end = self.first.saturating_add(self.leaves);
@@ -41,12 +39,11 @@ impl Span {
         cut.map(move |first| Self { first, leaves: each.min(end - first) })
     }
 
-    /// The last leaf.
     pub fn last(self) -> u32 {
         self.first.saturating_add(self.leaves.saturating_sub(1))
     }
 
-    /// Whether another lies in it, and is none of nothing.
+    /// Whether `other` is non-empty and within this span.
     pub fn contains(self, other: Self) -> bool {
         let fits = other.first.checked_add(other.leaves).is_some_and(|end| end <= self.first + self.leaves);
         other.leaves > 0 && self.first <= other.first && fits

@@ -14,39 +14,39 @@ use super::types::{StoreFailure, TokenRange};
 use super::view::{HintBody, StoreView, Stored};
 use crate::row::Row;
 
-/// A step of removing a partition's objects.
+/// One step of deleting a partition's objects.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Sweep {
-    /// Which partition: its minter is dropped, so that its next write is minted by another actor (rule P1).
+    /// Its minter is dropped, so that the next write uses a new actor (rule P1).
     pub partition: PartitionId,
-    /// Its arc; nothing outside of it is touched.
+    /// The partition's token range. Nothing outside it is touched.
     pub arc: TokenRange,
-    /// Where to go on: [`Swept::next`] of the step before. `None`: at the front of the arc. Nothing depends on it but
-    /// time: a store walks over what it has deleted, so that beginning at the front costs more with each step.
+    /// [`Swept::next`] of the previous step, or `None` for the start of the range. This is only an
+    /// optimisation, which avoids rescanning the engine's tombstones at every step.
     pub after: Option<Row>,
-    /// Removes so many objects at most, and one at least. All of them go in one batch, and the lane does nothing else
-    /// meanwhile.
+    /// The maximum objects per step; zero counts as one. They form one batch, which blocks the shard.
     pub rows_max: usize,
 }
 
-/// What a step removed.
+/// The result of one step.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Swept {
-    /// How many objects.
+    /// The number of deleted objects.
     pub rows: u64,
-    /// How many bytes their records had ([`Stored::bytes`]).
+    /// Their total size ([`Stored::bytes`]).
     pub bytes: u64,
-    /// Whether the arc may hold more. If not, all its leaves are zero.
+    /// Whether the range may have more objects. If not, all its leaves are zero.
     pub more: bool,
-    /// Where the next step goes on; `None` with `more`: at the front, since something was written there meanwhile.
+    /// The cursor for the next step. `None` with `more`: start over, because rows were written behind the
+    /// cursor.
     pub next: Option<Row>,
 }
 
-/// Runs a step against what its lane can see.
+/// Computes the result and changes of one step.
 ///
-/// A damaged object is removed as well, though nobody knows its share any more. So what is left of a leaf is never
-/// found by subtracting: a leaf that was passed as a whole is zero, and one that was passed in part is the sum over
-/// what remains in it.
+/// Corrupt objects are deleted too, and their leaf contributions are unknown. So leaves are recomputed
+/// instead of decremented: a fully swept leaf is zero, and a partly swept one is the sum of its remaining
+/// rows.
 pub fn sweep<S: StoreView + ?Sized>(
     step: &Sweep,
     store: &S,
@@ -55,7 +55,7 @@ pub fn sweep<S: StoreView + ?Sized>(
     minters.remove(&step.partition);
     let limit = step.rows_max.max(1);
     let arc = step.arc;
-    // Only a row of this arc says where to go on in it.
+    // Ignore a cursor from before this range.
     let after = step.after.as_ref().filter(|after| after.token() >= arc.first);
     let gone = store.stored(arc.first, arc.last, after, limit)?;
     let mut swept = Swept {
@@ -84,7 +84,7 @@ pub fn sweep<S: StoreView + ?Sized>(
     }
     let is_left_behind = sweep_leaves(step, store, &passed, &gone, &mut changes)?;
     for Stored { row, bytes, record } in gone {
-        // Whether a damaged one was in an index is not known.
+        // A corrupt object may be in either index.
         if record.as_ref().is_none_or(|record| record.is_conflict()) {
             changes.push(Change::Conflict { row: row.clone(), note: None });
         }
@@ -97,18 +97,18 @@ pub fn sweep<S: StoreView + ?Sized>(
     Ok((swept, changes))
 }
 
-/// The tokens that a step passes over, both ends included.
+/// The inclusive token range that a step covers.
 struct Passed {
     first: Token,
     last: Token,
-    /// Whether nothing before the first was left to earlier steps.
+    /// Whether the step began at the start of the partition.
     begins_leaf: bool,
-    /// Whether nothing after the last is left to later steps.
+    /// Whether the step reached the end of the partition.
     ends_leaf: bool,
 }
 
 impl Passed {
-    /// Whether a leaf holds nothing any more once the step is done.
+    /// Whether the step covers the whole leaf.
     fn empties(&self, leaf: u32) -> bool {
         let (first, last) = leaf_ends(leaf);
         let begun = first > self.first || (first == self.first && self.begins_leaf);
@@ -117,8 +117,8 @@ impl Passed {
     }
 }
 
-/// Sets the leaves that a step passes to what is left in them. Says whether the last step leaves anything behind in the
-/// arc: what was written before the place where it went on.
+/// Recomputes the leaves that a step covers. Returns whether this is the last step and rows remain, because
+/// they were written behind the cursor.
 fn sweep_leaves<S: StoreView + ?Sized>(
     step: &Sweep,
     store: &S,

@@ -10,7 +10,6 @@ use super::types::TokenRange;
 use super::view::{Damaged, StoreView, Stored};
 use crate::row::Row;
 
-/// Reads a page back.
 pub(super) fn read_back<S: StoreView + ?Sized>(
     store: &S,
     arc: TokenRange,
@@ -21,7 +20,7 @@ pub(super) fn read_back<S: StoreView + ?Sized>(
     let mut stored = store.stored(arc.first, arc.last, after, limit)?;
     let is_last_page = stored.len() < limit;
     let begun = after.map(|after| leaf_of(after.token()));
-    // The leaf that the page breaks off in is left to the next page, unless it is the only one.
+    // Leave the last, partial leaf to the next page, unless it is the only one.
     let broken_off = stored.last().map(|stored| leaf_of(stored.row.token())).filter(|_| !is_last_page);
     let is_long =
         broken_off.is_some_and(|leaf| stored.iter().all(|stored| leaf_of(stored.row.token()) == leaf));
@@ -32,7 +31,8 @@ pub(super) fn read_back<S: StoreView + ?Sized>(
     let first = begun.map_or(leaf_of(arc.first), |begun| begun + 1);
     let end = broken_off.unwrap_or(leaf_of(arc.last) + 1);
     let mut leaves = amiss(store, first..end, &stored);
-    // A leaf of more than a page cannot be told by one: it is named once, where it begins.
+    // A leaf that spans several pages cannot be checked here. Report it for recomputation, once, in its first
+    // page.
     leaves.extend(broken_off.filter(|leaf| is_long && begun != Some(*leaf)));
     let (whole, damaged): (Vec<_>, Vec<_>) = stored.into_iter().partition(|stored| stored.record.is_some());
     Ok(Found::Verified {
@@ -44,7 +44,8 @@ pub(super) fn read_back<S: StoreView + ?Sized>(
     })
 }
 
-/// Leaves that are not the sum of their rows. One with a damaged row cannot be told, and is built anew when that is refilled.
+/// The leaves that differ from the sum of their rows. One with a corrupt row is skipped, since repairing the
+/// row recomputes it.
 fn amiss<S: StoreView + ?Sized>(store: &S, leaves: std::ops::Range<u32>, stored: &[Stored]) -> Vec<u32> {
     let mut sums: BTreeMap<u32, Option<u128>> = BTreeMap::new();
     for Stored { row, record, .. } in stored {

@@ -12,54 +12,54 @@ use super::types::{QuarantineEntry, ReapEpoch, StoreFailure};
 use crate::record::{Encoded, Garbage, Record, RecordHash};
 use crate::row::Row;
 
-/// A row that cannot be read, in words.
+/// The description of an unreadable row.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Damaged(pub String);
 
-/// What is kept for an absent owner under one row.
+/// The content of a hint.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum HintBody {
-    /// The whole record: a fallback keeps it, and it is a replica (rule P8).
+    /// The whole record, held by a fallback. It counts as a replica (rule P8).
     Full(Arc<Record>),
-    /// That the owner lacks what this node, itself an owner, holds as its object. It never counts towards W.
+    /// A note that the owner lacks this node's own object. It never counts towards W.
     Mark,
 }
 
-/// What is kept for an owner, by row; `None`: it is damaged.
+/// One owner's hints by row. `None`: the hint is corrupt.
 pub type Hinted = Vec<(Row, Option<HintBody>)>;
 
-/// An object as it lies there, whether it can be read or not.
+/// A stored object, readable or not.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Stored {
-    /// Which.
     pub row: Row,
-    /// How many bytes its record has in its canonical form, without the key: what would travel.
+    /// The size of the record's canonical encoding, as it would be sent, without the key.
     pub bytes: u64,
-    /// The record; `None`: it is damaged.
+    /// `None` if it is corrupt.
     pub record: Option<Arc<Record>>,
 }
 
-/// Everything applied so far, whether it is committed or not. Rows come in the order of the ring.
+/// A view of all applied writes, committed or not.
+///
+/// Range reads cover the tokens `first..=last`. They return up to `limit` rows in ring order, starting after
+/// the row `after`.
 pub trait StoreView {
-    /// The object of a row.
     fn object(&self, row: &Row) -> Result<Option<Arc<Record>>, Damaged>;
 
-    /// The canonical hash of an object that was read here, and how many bytes its canonical encoding has. A store may know
-    /// without encoding it again.
+    /// The canonical hash and size of an object that was read from this view. A store may know them without
+    /// re-encoding.
     fn fingerprint(&self, _row: &Row, object: &Record) -> (RecordHash, u64) {
         let canonical = object.to_canonical_bytes();
         (RecordHash::of_bytes(&canonical), canonical.len() as u64)
     }
 
-    /// What is kept for one owner under a row.
     fn hint(&self, owner: NodeId, row: &Row) -> Result<Option<HintBody>, Damaged>;
 
-    /// The owners for whom anything at all is kept here, in order, with how many rows each.
+    /// The owners that have hints here, in order, with their hint counts.
     fn hinted_owners(&self) -> Vec<(NodeId, u64)>;
 
-    /// The objects with tokens from `first` to `last` (both included), after a row, at most `limit` of them.
+    /// The readable objects in a range.
     ///
-    /// One damaged record must not hide its neighbours (riak_kv #1824): it is counted, reported and left out.
+    /// A corrupt record must not hide its neighbours (riak_kv #1824), so it is counted, reported and skipped.
     fn objects(
         &self,
         first: Token,
@@ -68,7 +68,7 @@ pub trait StoreView {
         limit: usize,
     ) -> Result<Vec<(Row, Arc<Record>)>, Damaged>;
 
-    /// The same with the damaged ones among them: whoever removes objects must not leave any behind.
+    /// Like [`Self::objects`], but includes corrupt ones, so that a deletion misses none.
     fn stored(
         &self,
         first: Token,
@@ -77,8 +77,10 @@ pub trait StoreView {
         limit: usize,
     ) -> Result<Vec<Stored>, Damaged>;
 
-    /// The same as they are stored, with their hashes verified; `None`: corrupt. Fewer than `limit` come only at the end of the range,
-    /// or once their canonical bytes reach `bytes_max`. A store can do this in one pass and without decoding.
+    /// Like [`Self::stored`], but returns the stored bytes with their hashes verified. `None`: corrupt.
+    ///
+    /// Returns fewer than `limit` only at the end of the range, or once the canonical bytes reach
+    /// `bytes_max`. A store can do this in one pass and without decoding.
     fn encoded(
         &self,
         first: Token,
@@ -98,14 +100,14 @@ pub trait StoreView {
         Ok(found)
     }
 
-    /// What is kept for an owner of rows with tokens from `first` to `last` (both included), damaged or not.
+    /// An owner's hints in a range, including corrupt ones.
     fn hints_within(&self, owner: NodeId, first: Token, last: Token) -> Result<Hinted, Damaged>;
 
-    /// What is kept for an owner, damaged or not, after a row, at most `limit` of it.
+    /// A page of an owner's hints, including corrupt ones.
     fn hints_of(&self, owner: NodeId, after: Option<&Row>, limit: usize) -> Result<Hinted, Damaged>;
 
-    /// The hashes of objects with tokens from `first` to `last` (both included), after a row, at most `limit` of them, without
-    /// their values being looked at. One that is damaged may be among them, under the hash that it should have.
+    /// The record hashes in a range, without decoding the values. A corrupt row may appear with its stored
+    /// hash.
     fn hashes(
         &self,
         first: Token,
@@ -114,21 +116,21 @@ pub trait StoreView {
         limit: usize,
     ) -> Result<Vec<(Row, RecordHash)>, Damaged>;
 
-    /// The same of one row.
+    /// Like [`Self::hashes`], for one row.
     fn hash_of(&self, row: &Row) -> Result<Option<RecordHash>, Damaged>;
 
     /// The value of a Merkle leaf ([`super::change::leaf_of`]).
     fn leaf(&self, leaf: u32) -> u128;
 
-    /// The sum of the leaves of a span, mod 2^128. A store may know a faster way.
+    /// The sum of a span's leaves, mod 2^128. A store may override this for speed.
     fn sum(&self, span: Span) -> u128 {
         (span.first..=span.last()).fold(0, |sum, leaf| sum.wrapping_add(self.leaf(leaf)))
     }
 
-    /// The conflict index after a row, at most `limit` entries.
+    /// A page of the conflict index.
     fn conflicts(&self, after: Option<&Row>, limit: usize) -> Result<Vec<(Row, ConflictNote)>, Damaged>;
 
-    /// The index of what could be reaped, of tokens from `first` to `last` (both included) after a row, at most `limit` entries.
+    /// The garbage index entries in a range.
     fn garbage(
         &self,
         first: Token,
@@ -137,25 +139,24 @@ pub trait StoreView {
         limit: usize,
     ) -> Result<Vec<(Row, Garbage)>, Damaged>;
 
-    /// What that index says of one row.
+    /// The garbage index entry of one row.
     fn garbage_of(&self, row: &Row) -> Result<Option<Garbage>, Damaged>;
 
-    /// The reap epoch of a partition.
+    /// The purge epoch of a partition.
     fn epoch(&self, partition: PartitionId) -> ReapEpoch;
 
-    /// What was set aside of a row.
     fn quarantine_entry(&self, row: &Row) -> Result<Option<QuarantineEntry>, Damaged>;
 
-    /// What was set aside, after a row, at most `limit` of it.
+    /// A page of the quarantine.
     fn quarantined(&self, after: Option<&Row>, limit: usize) -> Result<Vec<(Row, QuarantineEntry)>, Damaged>;
 }
 
-/// The merge of everything held of a row: its object and every hint. `None`: nothing is held.
+/// The merge of a row's object and all its hints. `None` if there are none.
 pub fn held<S: StoreView + ?Sized>(store: &S, row: &Row) -> Result<Option<Arc<Record>>, Damaged> {
     with_hints(store, row, store.object(row)?)
 }
 
-/// What is held of a row, its object being known already.
+/// Merges a row's hints into its already loaded object.
 pub(super) fn with_hints<S: StoreView + ?Sized>(
     store: &S,
     row: &Row,
@@ -170,7 +171,7 @@ pub(super) fn with_hints<S: StoreView + ?Sized>(
     Ok(held)
 }
 
-/// The join of what is held with a record, sharing whichever of them it equals.
+/// Merges two records, without copying if the first is absent or they are equal.
 pub(super) fn joined(held: Option<Arc<Record>>, record: &Arc<Record>) -> Arc<Record> {
     let Some(mut held) = held else { return Arc::clone(record) };
     if held != *record {

@@ -16,19 +16,19 @@ use crate::ring::phase::Placed;
 use crate::time::Instant;
 use crate::view::View;
 
-/// After how long a source that had no answer for us is asked again, in milliseconds.
+/// The minimum interval between exchanges with one source.
 const TRY_AGAIN_MS: u64 = 500;
 
-/// One partition that is taken in.
+/// The incoming transfer of one partition.
 #[derive(Debug)]
 pub(super) struct Fill {
     pub(super) epoch: u64,
-    /// Old owners that this node was compared with since the fence.
+    /// Old owners with which an exchange has completed since the fence.
     compared: BTreeSet<NodeId>,
-    /// Old owners that were fenced themselves when their latest comparison began.
+    /// Old owners that were themselves fenced when their latest exchange began.
     fenced: BTreeSet<NodeId>,
     tried: BTreeMap<NodeId, Instant>,
-    /// Old owners that did not send all that they list, and how many records of it, when they were last tried.
+    /// Old owners that listed records but did not send them, with the count from the last attempt.
     unreadable: BTreeMap<NodeId, u64>,
     pub(super) is_whole: bool,
     pub(super) source: Option<NodeId>,
@@ -37,7 +37,7 @@ pub(super) struct Fill {
     pub(super) since: Instant,
 }
 
-/// What a fill goes by.
+/// The inputs of a step, besides the cluster view.
 #[derive(Debug, Clone, Copy)]
 #[expect(clippy::struct_excessive_bools, reason = "most are flaws for the simulator")]
 pub(super) struct Rules {
@@ -64,13 +64,13 @@ impl Fill {
         }
     }
 
-    /// An old owner was compared with, from after the fence to the end.
+    /// Records a completed exchange that began after the fence.
     pub(super) fn compared_with(&mut self, peer: NodeId) {
         self.compared.insert(peer);
         self.unreadable.remove(&peer);
     }
 
-    /// Records came in.
+    /// Records the progress of an exchange.
     pub(super) fn took(&mut self, peer: NodeId, course: Course) {
         if course.missing > 0 {
             self.unreadable.insert(peer, course.missing);
@@ -79,12 +79,12 @@ impl Fill {
         self.taken.bytes += course.bytes;
     }
 
-    /// It is not its turn.
+    /// Marks the transfer as waiting for a slot.
     pub(super) fn queue(&mut self, now: Instant) {
         self.turn(TransferStage::Queued, now);
     }
 
-    /// Finds out how far it is, and whom to compare with next. `is_under_way`: whether a comparison runs already.
+    /// Updates the stage, and returns the next exchange to start, if any.
     pub(super) fn go_on(
         &mut self,
         view: View<'_>,
@@ -107,7 +107,7 @@ impl Fill {
         let is_source =
             |node: &&NodeId| **node != me && !state.is_lost(**node) && view.members.is_not_down(**node);
         let mut sources: Vec<NodeId> = placed.current.iter().filter(is_source).copied().collect();
-        // The first one sends nearly everything, so the near ones take turns at being first.
+        // The first source sends nearly everything, so rotate that role among the near ones.
         sources.sort();
         let first = (partition.0 as usize).checked_rem(sources.len()).unwrap_or(0);
         sources.rotate_left(first);
@@ -164,7 +164,7 @@ impl Fill {
         Some(want(next))
     }
 
-    /// How it goes on with those that are still to be compared with: it stands still if none of them can send all that it lists.
+    /// The stage while these sources remain: stalled if each of them has unreadable records.
     fn filling_from(&self, view: View<'_>, lacking: &[NodeId]) -> TransferStage {
         let unreadable = |source: &NodeId| Some((*source, *self.unreadable.get(source)?));
         let all: Option<Vec<(NodeId, u64)>> = lacking.iter().map(unreadable).collect();

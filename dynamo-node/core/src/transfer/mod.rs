@@ -28,27 +28,29 @@ use fill::{Fill, Rules};
 use old_copy::{CopyState, OldCopy};
 use pace::Pace;
 
-/// How often this module looks while there is something to do, in milliseconds.
+/// The tick interval while transfers are active.
 const LOOK_MS: u64 = 100;
 
-/// How many old copies are verified or deleted at once: each is a comparison at every one of its owners, and with too many none ends in time.
+/// The old copies that are verified or deleted concurrently. Each needs an exchange at every owner, and too
+/// many would all time out.
 const VERIFYING_MAX: usize = 8;
 
-/// Everything on the move here.
+/// This node's incoming transfers and old copies.
 #[derive(Debug, Default)]
 pub(crate) struct Transfers {
     fills: BTreeMap<PartitionId, Fill>,
     copies: BTreeMap<PartitionId, OldCopy>,
-    /// Former owners that want to be compared with, and what they wait to hear.
+    /// Former owners' requests to repair from their old copies: the id to respond to, and the time of the
+    /// last attempt.
     verifications: BTreeMap<(NodeId, PartitionId), (OpId, Option<Instant>)>,
     pace: Pace,
-    /// Whether the store was asked what lies in it that others hold, and has not answered.
+    /// Whether the search for old copies is still running.
     is_searching: bool,
     looked: Option<Instant>,
 }
 
 impl Transfers {
-    /// This node has started: what lies here of partitions that others hold?
+    /// Searches the store for old copies after a start.
     pub(crate) fn search(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let me = cx.me.node;
         let state = view.state();
@@ -61,7 +63,7 @@ impl Transfers {
         }
     }
 
-    /// The store has answered: a root that is not zero has something under it.
+    /// Registers each partition with a non-zero Merkle root as an old copy.
     pub(crate) fn found(
         &mut self,
         cx: &Context<'_>,
@@ -76,18 +78,18 @@ impl Transfers {
         }
     }
 
-    /// The store could not answer; it is asked again.
+    /// Retries the search after a store failure.
     pub(crate) fn not_found(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         self.search(cx, view);
     }
 
-    /// Whether everything of a partition was brought here since this node started, and is still here.
+    /// Whether the partition's current transfer has completed since this node started.
     pub(crate) fn is_whole(&self, partition: PartitionId) -> bool {
         self.fills.get(&partition).is_some_and(|fill| fill.is_whole)
     }
 
-    /// Whether what lies here of a partition is everything: it is owned and not being filled, or was owned and is not being
-    /// deleted yet.
+    /// Whether the local copy is complete: this node is an established owner, or has an old copy whose
+    /// deletion has not begun.
     pub(crate) fn has_whole_copy(&self, state: &ClusterState, me: NodeId, partition: PartitionId) -> bool {
         let placed = state.placed(partition);
         placed.readers().contains(&me)
@@ -95,7 +97,7 @@ impl Transfers {
             || self.copies.get(&partition).is_some_and(|copy| copy.stage == CopyState::Verifying)
     }
 
-    /// Another version is in force. `before`: the one until now.
+    /// Updates the transfers and old copies after a metadata change. `before` is the previous version.
     pub(crate) fn moved(&mut self, cx: &Context<'_>, view: View<'_>, before: Option<&ClusterState>) {
         let (state, me) = (view.state(), cx.me.node);
         let now = cx.now.monotonic;
@@ -116,7 +118,7 @@ impl Transfers {
         }
     }
 
-    /// Goes on with everything; returns the comparisons that are wanted.
+    /// Advances all transfers, and returns the exchanges to start.
     pub(crate) fn tick(
         &mut self,
         cx: &mut Context<'_>,
@@ -131,7 +133,7 @@ impl Transfers {
         for (&partition, copy) in &mut self.copies {
             let placed = state.placed(partition);
             copy.go_on(cx, view, partition, &placed);
-            // One that waits for an owner who is down takes no turn.
+            // A copy that waits for a down owner uses no slot.
             let can_end = placed.lists().flatten().all(|&owner| view.members.is_not_down(owner));
             busy += usize::from(can_end || copy.stage != CopyState::Verifying);
             if busy == VERIFYING_MAX {
@@ -141,7 +143,6 @@ impl Transfers {
         wants
     }
 
-    /// Whether anything moves here.
     pub(crate) fn is_active(&self) -> bool {
         !(self.fills.is_empty() && self.copies.is_empty() && self.verifications.is_empty())
     }
@@ -151,7 +152,7 @@ impl Transfers {
         self.looked.filter(|_| self.is_active()).map(|looked| looked.plus_ms(LOOK_MS))
     }
 
-    /// Whether a comparison is of no more use, as what it was for is not under way any more.
+    /// Whether the transfer or verification that requested an exchange has ended.
     pub(crate) fn is_useless(&self, want: Want) -> bool {
         match want.purpose {
             Purpose::Fill => {
@@ -163,12 +164,12 @@ impl Transfers {
         }
     }
 
-    /// Whether more records may be asked for.
+    /// Whether the pause flag and the bandwidth limit allow requesting more records.
     pub(crate) fn may_go(&mut self, now: Instant, state: &ClusterState) -> bool {
         !state.limits.is_paused && self.pace.may_go(now, state.limits.bytes_per_second)
     }
 
-    /// A comparison took records in.
+    /// Accounts for the records that an exchange received.
     pub(crate) fn took(
         &mut self,
         cx: &mut Context<'_>,
@@ -185,7 +186,7 @@ impl Transfers {
         }
     }
 
-    /// A comparison has come to its end.
+    /// Handles a completed exchange.
     pub(crate) fn compared(&mut self, cx: &mut Context<'_>, equal: Equal) {
         let Equal { partition, peer, purpose, epoch, .. } = equal;
         match purpose {
@@ -203,8 +204,8 @@ impl Transfers {
         }
     }
 
-    /// A former owner wants to be compared with before its copy goes. Refused by silence as long as this node believes that
-    /// the other holds the partition, or that it does not hold it itself.
+    /// Handles a former owner's request to repair from its old copy. It is ignored unless this node's
+    /// metadata agrees that this node holds the partition and the sender does not.
     pub(crate) fn verify_for(
         &mut self,
         cx: &Context<'_>,
@@ -219,7 +220,7 @@ impl Transfers {
         }
     }
 
-    /// An owner has everything that lies here of an old copy.
+    /// Handles an owner's confirmation that it has all records of an old copy.
     pub(crate) fn verified(&mut self, from: NodeId, op: OpId) {
         for copy in self.copies.values_mut() {
             if copy.verified(from, op) {
@@ -228,12 +229,12 @@ impl Transfers {
         }
     }
 
-    /// The deletion of an old copy may go on, if there still is one.
+    /// Runs the admitted deletion step of an old copy, if that still exists.
     pub(crate) fn has_turn(&mut self, cx: &mut Context<'_>, partition: PartitionId) {
         self.copies.get_mut(&partition).into_iter().for_each(|copy| copy.has_turn(cx));
     }
 
-    /// The store has deleted a part of an old copy; or could not.
+    /// Handles a finished deletion step. `None`: the store failed.
     pub(crate) fn swept(
         &mut self,
         cx: &mut Context<'_>,
@@ -241,7 +242,7 @@ impl Transfers {
         partition: PartitionId,
         swept: Option<Swept>,
     ) {
-        // No copy: this node holds the partition again, and goes no further.
+        // This node holds the partition again, so the deletion stops.
         let Some(copy) = self.copies.get_mut(&partition) else { return };
         match swept {
             Some(swept) => copy.swept(cx, view, partition, swept),
@@ -250,7 +251,8 @@ impl Transfers {
         self.copies.retain(|_, copy| copy.stage != CopyState::Gone);
     }
 
-    /// How far this node is. `hints`: what it keeps for others.
+    /// The progress to report to the rebalance coordinator. `hints` is the number of hints that this node
+    /// holds.
     pub(crate) fn progress(&self, view: View<'_>, hints: u64) -> Progress {
         let waits = |(partition, copy): &(&PartitionId, &OldCopy)| {
             let owners = view.state().placed(**partition).holders();
@@ -271,7 +273,8 @@ impl Transfers {
         }
     }
 
-    /// What an operator may see of it, by partition. `expected`: bytes of a partition, by the reports of the others.
+    /// The status of each partition. `expected` is a partition's size in bytes, estimated from other members'
+    /// reports.
     pub(crate) fn show(&self, view: View<'_>, me: NodeId, now: Instant, expected: u64) -> Vec<Shown> {
         let operation = view.state().transition.as_ref().map(|transition| transition.operation);
         let operation = operation.unwrap_or(shared::id::OperationId(0));
@@ -329,7 +332,7 @@ impl Transfers {
             }
             let placed = state.placed(partition);
             wants.extend(fill.go_on(view, partition, &placed, rules, is_under_way));
-            // Those that wait for others take no turn.
+            // Transfers that wait for other nodes use no slot.
             at_once -= usize::from(fill.stage == TransferStage::Filling);
         }
         wants
@@ -356,7 +359,8 @@ impl Transfers {
                 waiting.push((tried, want));
             }
         }
-        // While another owner is down, a peer asks for all its copies at once. They take turns, or retries would bury it.
+        // While another owner is down, a peer requests all its copies at once. Serve them in turn, or retries
+        // would overload it.
         waiting.sort_by_key(|(tried, _)| **tried);
         let mut wants = Vec::new();
         for (tried, want) in waiting {

@@ -16,13 +16,12 @@ use crate::store::{Query, StoreOp, Sweep, Swept};
 use crate::time::Instant;
 use crate::view::View;
 
-/// How often owners that have not answered are asked again, in milliseconds.
+/// The resend interval for owners that have not confirmed.
 const ASK_AGAIN_MS: u64 = 1_000;
 
-/// Deleting so many rows here costs about as much as moving one record.
+/// Deleting this many rows costs about as much as transferring one record.
 const ROWS_A_RECORD: u64 = 4;
 
-/// One old copy.
 #[derive(Debug)]
 pub(super) struct OldCopy {
     epoch: u64,
@@ -30,21 +29,18 @@ pub(super) struct OldCopy {
     asked_at: Option<Instant>,
     verified: BTreeSet<NodeId>,
     pub(super) stage: CopyState,
-    /// The next step of the deletion, while it waits for its turn.
+    /// The next deletion step, while it waits for admission.
     waiting: Option<Sweep>,
     pub(super) rows: u64,
     pub(super) bytes: u64,
     pub(super) since: Instant,
 }
 
-/// How far it is on its way out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum CopyState {
-    /// Its owners compare themselves with it.
+    /// The current owners are repairing from it.
     Verifying,
-    /// It is being deleted.
     Dropping,
-    /// It is gone.
     Gone,
 }
 
@@ -63,7 +59,7 @@ impl OldCopy {
         }
     }
 
-    /// Asks those owners that have not verified; begins to delete when all have.
+    /// Asks the remaining owners to verify, and starts the deletion once all have.
     pub(super) fn go_on(
         &mut self,
         cx: &mut Context<'_>,
@@ -72,7 +68,7 @@ impl OldCopy {
         placed: &Placed<'_>,
     ) {
         if placed.epoch != self.epoch {
-            // Others own it now: they have to be asked.
+            // The owners have changed, so verification starts over.
             let (stage, waiting, rows, bytes) = (self.stage, self.waiting.take(), self.rows, self.bytes);
             *self = Self { stage, waiting, rows, bytes, ..Self::new(placed.epoch, cx.now.monotonic) };
         }
@@ -99,7 +95,7 @@ impl OldCopy {
         }
     }
 
-    /// An owner has everything that lies here. True if it was asked for that.
+    /// Records an owner's confirmation. Returns whether it was for this copy.
     pub(super) fn verified(&mut self, from: NodeId, op: OpId) -> bool {
         let was_asked = self.asked.get(&op) == Some(&from);
         if was_asked {
@@ -108,7 +104,7 @@ impl OldCopy {
         was_asked
     }
 
-    /// The store has deleted a part of it.
+    /// Continues after a deletion step.
     pub(super) fn swept(
         &mut self,
         cx: &mut Context<'_>,
@@ -127,13 +123,13 @@ impl OldCopy {
         }
     }
 
-    /// The store could not: it is begun again at the next look.
+    /// Resets after a store failure, so that the next tick retries.
     pub(super) fn failed(&mut self, now: Instant) {
         (self.stage, self.waiting) = (CopyState::Verifying, None);
         self.asked_at = Some(now);
     }
 
-    /// The step that waits may be taken.
+    /// Submits the deletion step that was waiting for admission.
     pub(super) fn has_turn(&mut self, cx: &mut Context<'_>) {
         if let Some(sweep) = self.waiting.take() {
             let pending = Pending::Sweep(sweep.partition);
@@ -144,7 +140,8 @@ impl OldCopy {
     fn step(&mut self, cx: &mut Context<'_>, view: View<'_>, partition: PartitionId, after: Option<Row>) {
         let rows_max = cx.page_records(cx.config.sweep_rows);
         self.waiting = Some(Sweep { partition, arc: view.arc(partition), after, rows_max });
-        // A read of nothing waits in its place: by its turn, this node may hold the partition again.
+        // Queue an empty read for admission instead of the sweep: by the time it runs, this node may hold the
+        // partition again.
         cx.query(Query::Epochs { partitions: Vec::new() }, Pending::Sweep(partition));
     }
 }

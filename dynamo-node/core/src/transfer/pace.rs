@@ -3,7 +3,6 @@
 
 use crate::time::Instant;
 
-/// The bucket.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Pace {
     balance_bytes: i64,
@@ -11,7 +10,7 @@ pub(super) struct Pace {
 }
 
 impl Pace {
-    /// Whether more may be asked for now. The bucket holds what a second brings.
+    /// Whether more data may be requested. The burst is one second's worth, and a rate of zero is unlimited.
     pub(super) fn may_go(&mut self, now: Instant, bytes_per_second: u64) -> bool {
         if bytes_per_second == 0 {
             return true;
@@ -26,7 +25,7 @@ impl Pace {
         self.balance_bytes > 0
     }
 
-    /// So much came in.
+    /// Charges received bytes.
     pub(super) fn spend(&mut self, bytes: u64) {
         self.balance_bytes = self.balance_bytes.saturating_sub(i64::try_from(bytes).unwrap_or(i64::MAX));
     }

@@ -18,7 +18,8 @@ pub struct Change {
     pub is_reset: bool,
     /// The sum of the increments, if there were any.
     pub increment: Option<i128>,
-    /// The members and fields that were added, set or removed. Those that came and went again are left out.
+    /// The members and fields that were added, set or removed. Those added and then removed again are
+    /// omitted.
     pub names: BTreeSet<Value>,
 }
 
@@ -61,7 +62,7 @@ impl Change {
         }
     }
 
-    /// Never an empty one, which a quota would refuse as growth.
+    /// The operation that adds the names. Never an empty one, which a quota would reject as growth.
     fn addition(&self) -> Option<Operation> {
         match &self.contents {
             Contents::Collection(collection, _)

@@ -139,7 +139,8 @@ impl Draft {
         Ok(Output::Flag(true))
     }
 
-    /// Marks these names as written, and lends the collection, which is `empty` for a missing key. `None` without names.
+    /// Marks these names as written, and returns the collection, which is `empty` for a missing key. `None`
+    /// without names.
     fn edit<'a>(
         &mut self,
         empty: Collection,

@@ -1,4 +1,4 @@
-//! The meaning of the operations on any key and on strings.
+//! Implements the generic and string operations.
 
 use std::collections::BTreeSet;
 
@@ -21,7 +21,6 @@ pub struct Draft {
 }
 
 impl Draft {
-    /// Before the first operation.
     pub fn new(contents: Contents, environment: Environment) -> Self {
         let collection_bytes = collection_bytes(&contents);
         let change = Change { before: contents.data_type(), contents, ..Change::default() };
@@ -47,7 +46,7 @@ impl Draft {
         }
     }
 
-    /// What commits the changes, if there are any.
+    /// The change to commit, if any.
     pub fn into_change(self) -> Option<Change> {
         self.is_changed.then_some(self.change)
     }

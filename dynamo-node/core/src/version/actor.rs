@@ -11,11 +11,12 @@ use shared::id::NodeId;
 
 use super::Dot;
 
-/// One per node, start and partition: 16 bits that tell its node, and 48 random ones.
+/// Unique per node, incarnation and partition: a 16-bit node tag and 48 random bits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Actor(pub u64);
 
-/// Only the actors in one key's clock have to differ, and those of two nodes mostly do by their tags.
+/// This is enough because only the actors in one key's clock must differ, and different nodes usually have
+/// different tags.
 const RANDOM_BITS: u32 = 48;
 
 impl Actor {
@@ -27,12 +28,12 @@ impl Actor {
         Self(Self::tag_of(node) << RANDOM_BITS | random >> (u64::BITS - RANDOM_BITS))
     }
 
-    /// The bits with which all actors of a node begin.
+    /// The prefix of all of a node's actors.
     pub fn tag_of(node: NodeId) -> u64 {
         (node.0 ^ node.0 >> 16 ^ node.0 >> 32 ^ node.0 >> 48) & 0xffff
     }
 
-    /// The bits that tell its node.
+    /// The bits that identify the actor's node.
     pub fn tag(self) -> u64 {
         self.0 >> RANDOM_BITS
     }
@@ -50,22 +51,21 @@ impl fmt::Debug for Actor {
     }
 }
 
-/// An actor and how far it has counted: the minter of one partition, held by its lane.
+/// Generates the dots of one partition. It is owned by the partition's store shard.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Minter {
-    /// Who mints.
     pub actor: Actor,
-    /// The last count it gave; one counter for all keys of the partition.
+    /// The last counter issued, shared by all keys of the partition.
     pub minted: u64,
 }
 
 impl Minter {
-    /// An actor that has not minted.
     pub fn new(actor: Actor) -> Self {
         Self { actor, minted: 0 }
     }
 
-    /// The next dot. If more of this actor was `seen` than it has minted, its past was lost, and `fresh` replaces it.
+    /// The next dot. If the counter `seen` is ahead of this actor's, it has lost writes, and `fresh` replaces
+    /// it.
     pub(crate) fn next(&mut self, seen: u64, fresh: Actor) -> Dot {
         if seen > self.minted {
             *self = Self::new(fresh);

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::{Actor, Dot};
 use crate::time::Timestamp;
 
-/// How two clocks stand to each other.
+/// The causal order of two clocks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Order {
     /// The left has seen less.
@@ -22,15 +22,16 @@ pub enum Order {
     Concurrent,
 }
 
-/// Dynamo §4.4: a list of (actor, counter) pairs. An entry (x, n) claims all dots of x up to n for that key.
+/// A list of (actor, counter) pairs (Dynamo §4.4). An entry (x, n) covers all of x's writes to the key up to
+/// n.
 ///
-/// Strictly this is a version vector, since it counts updates of one key and not events of a process; the paper's word
-/// is kept.
+/// Strictly this is a version vector, since it counts updates of one key and not events of a process. The
+/// name follows the paper.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 pub struct VectorClock(BTreeMap<Actor, Entry>);
 
-/// How many writes of one actor have been seen, and when the last of them was made. A dot names one write, and so one time:
-/// the greater of two entries is the one with more writes.
+/// An actor's highest counter, and the time of that write. A dot has only one time, so entries order by their
+/// counters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 struct Entry {
     counter: u64,
@@ -38,7 +39,6 @@ struct Entry {
 }
 
 impl VectorClock {
-    /// Whether nothing has been seen.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -58,7 +58,7 @@ impl VectorClock {
         self.0.iter().map(|(&actor, entry)| (Dot { actor, counter: entry.counter }, entry.at))
     }
 
-    /// How many writes of an actor have been seen.
+    /// The highest counter seen from an actor, or 0.
     pub fn get(&self, actor: Actor) -> u64 {
         self.0.get(&actor).map_or(0, |entry| entry.counter)
     }
@@ -74,25 +74,24 @@ impl VectorClock {
         self.0.insert(dot.actor, Entry { counter: dot.counter, at }.max(known));
     }
 
-    /// Forgets an actor: from now on nothing of it has been seen. Only where nothing older can arrive any more (rule P6), or
-    /// where that is worth a false sibling.
+    /// Removes an actor's entry. This can create a false sibling, unless no older record can still arrive
+    /// (rule P6).
     pub fn forget(&mut self, actor: Actor) {
         self.0.remove(&actor);
     }
 
-    /// Sees everything that the other has seen: the least upper bound.
+    /// Takes the least upper bound of the two clocks.
     pub fn merge(&mut self, other: &Self) {
         for (dot, at) in other.entries() {
             self.insert(dot, at);
         }
     }
 
-    /// Whether everything that the other has seen has been seen here.
+    /// Whether this clock covers every write that `other` does.
     pub fn descends(&self, other: &Self) -> bool {
         other.iter().all(|dot| self.contains(dot))
     }
 
-    /// How this clock stands to another.
     pub fn compare(&self, other: &Self) -> Order {
         match (self.descends(other), other.descends(self)) {
             (true, true) => Order::Equal,
@@ -103,7 +102,7 @@ impl VectorClock {
     }
 }
 
-/// Out of writes whose time does not matter.
+/// Builds a clock whose entry times are zero.
 impl FromIterator<Dot> for VectorClock {
     fn from_iter<I: IntoIterator<Item = Dot>>(dots: I) -> Self {
         let mut clock = Self::default();

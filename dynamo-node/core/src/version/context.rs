@@ -14,7 +14,7 @@ use shared::wire::protocol::{decode_plain, with_plain};
 use super::superseded::Superseded;
 use super::{Dot, Stamp, VectorClock};
 
-/// The cluster's secret for sealing: 256 random bits made when the cluster was created.
+/// The MAC key for contexts: 256 random bits, generated at bootstrap.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Secret(pub [u8; 32]);
 
@@ -27,48 +27,49 @@ impl std::fmt::Debug for Secret {
 const FORMAT: u8 = 1;
 const MAC_BYTES: usize = 16;
 
-/// Most requests of siblings that a context names, far more than a record keeps of those that were replaced: with all of a key that
-/// has thousands of siblings it would be too long, and nobody could read, mend or delete the key.
+/// The maximum sibling request ids in a context, far more than a record keeps of replaced writes. Without a
+/// cap, the context of a key with thousands of siblings would be too long, and the key could not be read,
+/// resolved or deleted.
 const REQUESTS_MAX: usize = 1024;
 
-/// What a context says.
+/// A decoded causal context.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Past {
-    /// What the reader has seen.
+    /// The writes that the reader has seen.
     pub clock: VectorClock,
-    /// The greatest stamp among it.
+    /// The highest stamp among them.
     pub stamp: Option<Stamp>,
-    /// The requests that wrote the siblings it saw: whoever coordinates the next write may not hold those siblings,
-    /// and must all the same leave word that their late twins are replaced (rule P3).
+    /// The request ids of the siblings read. The next coordinator may not hold those siblings, but must still
+    /// record their ids to drop late duplicates (rule P3).
     pub requests: BTreeSet<RequestId>,
-    /// The requests whose writes were replaced by what it saw, for the same reason one step further back.
+    /// The ids of the writes that those siblings replaced, for the same reason.
     pub superseded: Superseded,
-    /// The last-writer-wins version it saw, which is replaced by its stamp and not by the clock.
+    /// The last-writer-wins version read, which is replaced by its stamp instead of by the clock.
     pub lww: Option<(Stamp, Dot)>,
 }
 
 #[derive(Serialize, Deserialize)]
 struct Sealed {
     format: u8,
-    /// Hashes the bucket's id and the key: names both at once.
+    /// Binds the context to its bucket and key, which the token hashes.
     token: Token,
     past: Past,
 }
 
-/// A context that cannot be used.
+/// Why a context was rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Unsealed {
-    /// Not sealed with this cluster's secret, or changed since.
+    /// Not signed with this cluster's secret, or modified.
     #[error("the context was not issued by this cluster, or has been modified")]
     Forged,
-    /// Sealed, but for another key or bucket.
+    /// Authentic, but for another key or bucket.
     #[error("the context belongs to another key or bucket")]
     Foreign,
 }
 
-/// Seals a past for one key; fails only if its clock has outgrown every bound.
+/// Encodes and signs a context for one key. Fails only if its clock is too large.
 pub fn seal(secret: &Secret, token: Token, mut past: Past) -> Result<Context, NotAContext> {
-    // The greatest stay, as they do in a record (`Superseded::bound`).
+    // Keep the greatest ids, as a record does (`Superseded::bound`).
     while past.requests.len() > REQUESTS_MAX {
         past.requests.pop_first();
     }
@@ -76,10 +77,10 @@ pub fn seal(secret: &Secret, token: Token, mut past: Past) -> Result<Context, No
     Context::new(with_plain(&sealed, |bytes| [bytes, &mac(secret, bytes)].concat()))
 }
 
-/// Opens a context for the key it was sealed for.
+/// Verifies and decodes a context for the given key.
 pub fn open(secret: &Secret, token: Token, context: &Context) -> Result<Past, Unsealed> {
     let (sealed, presented) = context.as_bytes().split_last_chunk::<MAC_BYTES>().ok_or(Unsealed::Forged)?;
-    // Compared through blake3's own hash type, which takes the same time wherever two differ.
+    // `blake3::Hash` compares in constant time.
     if padded(mac(secret, sealed)) != padded(*presented) {
         return Err(Unsealed::Forged);
     }

@@ -9,22 +9,21 @@ use shared::id::NodeId;
 
 use super::Actor;
 
-/// What is known of whose actors are whose.
 #[derive(Debug, Default)]
 pub struct ActorDirectory {
-    /// Members and former ones by their tags; `None`: two have it.
+    /// Current and former members by tag. `None`: two nodes share the tag.
     tagged: BTreeMap<u64, Option<NodeId>>,
     of_node: BTreeMap<NodeId, BTreeSet<Actor>>,
     owners: BTreeMap<Actor, NodeId>,
 }
 
 impl ActorDirectory {
-    /// Learns of a node that may mint, or once did.
+    /// Registers the tag of a current or former member.
     pub fn meet(&mut self, node: NodeId) {
         self.tagged.entry(Actor::tag_of(node)).or_insert(Some(node)).take_if(|known| *known != node);
     }
 
-    /// Learns an actor without a tag.
+    /// Registers an untagged actor.
     pub fn learn(&mut self, node: NodeId, actor: Actor) {
         if self.owners.insert(actor, node).is_none() {
             self.of_node.entry(node).or_default().insert(actor);
@@ -42,7 +41,7 @@ impl ActorDirectory {
         self.of_node.iter().map(|(&node, actors)| (node, count(actors))).collect()
     }
 
-    /// A hash over all counts: whoever has the same knows the same.
+    /// A hash of all counts. Nodes with equal hashes know the same actors.
     pub fn tag(&self) -> u64 {
         let mut hasher = blake3::Hasher::new();
         for (node, actors) in &self.of_node {

@@ -6,12 +6,11 @@ use serde::{Deserialize, Serialize};
 
 use super::Actor;
 
-/// The name of one write, for ever (invariant C1).
+/// Identifies one write forever (invariant C1).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Dot {
-    /// Who wrote.
     pub actor: Actor,
-    /// Which of that actor's writes; the first is 1.
+    /// The actor's sequence number, starting at 1.
     pub counter: u64,
 }
 

@@ -6,13 +6,14 @@ use shared::wire::rpc::Rank;
 
 use crate::time::Timestamp;
 
-/// A last-writer-wins write lies at least so far above what it saw. A change of TTL takes one step, so it stays below such a write.
+/// The minimum gap between a last-writer-wins write and the stamp that it saw. A TTL change takes one step,
+/// so it ranks below such a write.
 const WRITE_GAP: u32 = 1 << 20;
 
 /// A conditional change of a value lies between a change of its TTL and a write.
 const UPDATE_GAP: u32 = 1 << 10;
 
-/// Wall time, and a count for what falls into the same millisecond or follows a clock that ran ahead.
+/// Wall time, plus a counter for writes within one millisecond or after a stamp from a fast clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 pub struct Stamp {
     /// Milliseconds since 1970.
@@ -22,10 +23,9 @@ pub struct Stamp {
 }
 
 impl Stamp {
-    /// A stamp for a write made now that exceeds the greatest stamp its writer saw.
+    /// A stamp at `now`, or just above the highest stamp that the writer saw.
     ///
-    /// Exceeding what was seen comes first: a successor must win over what it replaces, even if the clock of
-    /// whoever wrote that ran ahead.
+    /// A write must outrank the version that it replaces, even if that came from a fast clock.
     pub fn mint(now: Timestamp, seen: Option<Self>) -> Self {
         match seen {
             Some(seen) if seen.wall >= now => seen.plus(1),
@@ -38,7 +38,7 @@ impl Stamp {
         Self { wall, logical: 0 }
     }
 
-    /// The first stamp of a microsecond since 1970. A write's distance from it is less than a microsecond.
+    /// The first stamp of a microsecond since 1970. [`Self::next_write`] stays within the same microsecond.
     pub fn at_us(wall_us: u64) -> Self {
         let within_ms = u32::try_from(wall_us % 1_000).expect("below 1,000");
         Self { wall: Timestamp(wall_us / 1_000), logical: within_ms * (u32::MAX / 1_000) }

@@ -1,7 +1,7 @@
 //! The request ids of overwritten writes, kept to deduplicate retries (rule P3).
 //!
-//! Two coordinators may each apply a retried put. After one duplicate (*twin*) is overwritten, the other can
-//! still arrive with a dot that no clock covers. Only its request id identifies it.
+//! Two coordinators may each apply a retried put. After one duplicate is overwritten, the other can still
+//! arrive with a dot that no clock covers. Only its request id identifies it.
 //!
 //! Ids age by overwrites, not by time, because clocks can jump (invariant E1). A write that cannot have a
 //! duplicate leaves no id, so most hot keys carry almost none.
@@ -12,27 +12,28 @@ use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use shared::id::RequestId;
 
-/// Most ids that one record keeps: 64 replacements of one key are many while a retry or its twin is under way, and the ids
-/// take little more than a KiB.
+/// The maximum ids per record. A key is rarely replaced 64 times while a retry or duplicate is in flight, and
+/// the ids take just over 1 KiB.
 pub const SUPERSEDED_MAX: usize = 64;
 
-/// Stands for all replaced writes that can have no twin. To release 0.1 it is an id like any other.
+/// A placeholder for all replaced writes that cannot have a duplicate. Release 0.1 treats it as an ordinary
+/// id.
 pub(crate) const NAMELESS: RequestId = RequestId(u64::from_be_bytes(*b"nameless") as u128);
 
-/// An id goes when a nameless write was replaced so many generations after it. A write that replaces only what others have replaced makes a
-/// generation too, so it is more than [`SUPERSEDED_MAX`].
+/// An id expires when the placeholder is this many generations newer. This exceeds [`SUPERSEDED_MAX`],
+/// because replacing an already replaced write also takes a generation.
 pub(crate) const GENERATIONS_MAX: u64 = 128;
 
-/// Request ids, each with the generation in which it was replaced: the newest [`SUPERSEDED_MAX`], unless they are too old.
+/// The newest [`SUPERSEDED_MAX`] unexpired request ids, each with the generation in which it was replaced.
 ///
-/// The bound is a function of the set alone, and what one part of a union drops the whole would drop too, so that uniting
-/// two sets is a join.
+/// Union is a join: eviction depends only on the set, and an id evicted from a subset is also evicted from
+/// the union.
 ///
-/// In one piece, ordered by id: every replica reads, copies and writes all of them with each put.
+/// The ids are in a sorted vector, because every replica reads, copies and writes all of them on each put.
 #[derive(Debug, PartialEq, Eq, Default)]
 pub struct Superseded(Vec<(RequestId, u64)>);
 
-/// A copy has room for the id that is about to be added.
+/// A clone reserves capacity for the id that is about to be added.
 impl Clone for Superseded {
     fn clone(&self) -> Self {
         let mut ids = Vec::with_capacity(self.len() + usize::from(!self.is_empty()));
@@ -47,12 +48,10 @@ impl Superseded {
         request != NAMELESS && self.position(request).is_ok()
     }
 
-    /// How many ids are kept.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Whether none are.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -65,7 +64,7 @@ impl Superseded {
 
     /// Adds a request whose write was replaced in this generation.
     pub(crate) fn insert(&mut self, request: RequestId, generation: u64) {
-        // As they are when they are decoded.
+        // Fast path for ascending ids, as in decoding.
         if self.0.last().is_none_or(|(last, _)| *last < request) {
             return self.0.push((request, generation));
         }
@@ -79,9 +78,9 @@ impl Superseded {
         }
     }
 
-    /// Unites two sets and says how many ids were dropped.
+    /// Merges another set into this one. Returns the number of evicted ids.
     pub(crate) fn unite(&mut self, other: &Self) -> u64 {
-        // Both are ordered and nearly the same: one walk finds every place.
+        // Both sets are sorted and nearly equal, so one pass finds every position.
         let mut at = 0;
         for &(request, generation) in &other.0 {
             at += self.0.iter().skip(at).take_while(|(known, _)| *known < request).count();
@@ -93,7 +92,7 @@ impl Superseded {
         self.bound()
     }
 
-    /// Brings the set back within its bound and says how many ids were dropped.
+    /// Evicts expired and excess ids, and returns their number.
     pub(crate) fn bound(&mut self) -> u64 {
         let before = self.0.len();
         if let Some(&(_, latest)) = self.position(NAMELESS).ok().and_then(|at| self.0.get(at)) {
@@ -101,7 +100,7 @@ impl Superseded {
         }
         let excess = self.0.len().saturating_sub(SUPERSEDED_MAX);
         if excess == 1 {
-            // Each put of a key that is full of ids comes here.
+            // Fast path for every put to a key whose set is full.
             let oldest = self.0.iter().enumerate().min_by_key(|(_, (_, generation))| *generation);
             self.0.remove(oldest.map_or(0, |(at, _)| at));
         } else if excess > 1 {
@@ -119,7 +118,7 @@ impl Superseded {
     }
 }
 
-/// As a map.
+/// Serialised as a map.
 impl Serialize for Superseded {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_map(self.0.iter().map(|(request, generation)| (request, generation)))
@@ -142,7 +141,7 @@ impl<'de> Visitor<'de> for Entries {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Superseded, A::Error> {
-        // Whatever the length says, it is not believed before the ids have come.
+        // Do not trust the encoded length for the allocation.
         let room = map.size_hint().unwrap_or_default().min(SUPERSEDED_MAX);
         let mut read = Superseded(Vec::with_capacity(room));
         while let Some((request, generation)) = map.next_entry()? {

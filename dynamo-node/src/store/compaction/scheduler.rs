@@ -148,7 +148,7 @@ impl StoreState {
         Space::ALL.into_iter().all(|space| {
             let is_compacting = self.scheduler.of(space).running.load(Relaxed) > 0;
             let is_due = || self.engine.due(space, most).is_some();
-            // What will be due after a pending flush is not known yet.
+            // The compactions due after a pending flush are not known yet.
             let is_flushed = self.engine.is_flushed(space);
             let is_calm =
                 || self.engine.level0_tables(space) < usize::from(most) || (is_flushed && !is_due());

@@ -186,7 +186,7 @@ impl DataDir {
         OpenError::Unreadable { dir: self.path.clone(), reason }
     }
 
-    /// Tells failures of the operating system from unreadable data.
+    /// Distinguishes operating system failures from unreadable data.
     pub(crate) fn open_error(&self, error: EngineError) -> OpenError {
         match (error.is_os_failure(), error) {
             (true, EngineError::Io(source)) => OpenError::Io { path: self.database(), source },

@@ -1,4 +1,4 @@
-//! What tests need to see of the engine's tables.
+//! Access to the engine's tables, for tests.
 
 use std::path::PathBuf;
 

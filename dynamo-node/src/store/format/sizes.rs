@@ -22,7 +22,6 @@ pub struct RangeSize {
 }
 
 impl RangeSize {
-    /// The sum of several.
     pub fn sum(sizes: &[Self]) -> Self {
         let add = |sum: Self, size: &Self| Self {
             records: sum.records + size.records,

@@ -28,7 +28,7 @@ pub(crate) struct Counters {
     pub(crate) unwritten: AtomicU64,
     /// How many batches were synced since the start.
     pub(crate) syncs: AtomicU64,
-    /// How long that took in all, in microseconds.
+    /// Their total duration, in microseconds.
     pub(crate) syncs_us: AtomicU64,
     hints: RwLock<BTreeMap<NodeId, Hints>>,
     hint_bytes: AtomicU64,

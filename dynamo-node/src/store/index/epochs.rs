@@ -1,4 +1,4 @@
-//! The applied reap epochs, cached in memory.
+//! The applied purge epochs, cached in memory.
 //!
 //! Each shard updates those of its own partitions. An epoch is committed in the batch of the operation that
 //! raised it.

@@ -11,7 +11,7 @@ use shared::wire::usage::Usage;
 /// Only buckets with keys have an entry.
 pub(crate) type ByBucket = BTreeMap<BucketId, Usage>;
 
-/// What a record counts for. It ignores the time, so that a removal subtracts what the write added.
+/// A record's contribution to usage. It ignores expiry, so that a removal subtracts what the write added.
 pub(crate) fn usage_of(row: &Row, record: &Record) -> Usage {
     if !record.has_value() {
         return Usage::default();

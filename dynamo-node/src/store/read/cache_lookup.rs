@@ -18,7 +18,7 @@ impl StoreState {
         if self.counters.has_full_hints() || self.poison.get().is_some() {
             return None;
         }
-        // Read the epoch first: a stamp may be too old, never too new. Writes update it last.
+        // Read the epoch first: a record's epoch may be too old, but never too new. Writes update it last.
         let stamped = self.epochs.get(partition).raised;
         let object = match self.pending_object(row) {
             Some(last) => last,

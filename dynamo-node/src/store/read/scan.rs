@@ -158,7 +158,7 @@ impl StoreState {
         }
         found.extend(overlaid.into_iter().filter_map(|(row, last)| Some((row, last?))));
         found.sort_by(|(left, _), (right, _)| left.cmp(right));
-        // Cut again, so that no uncommitted row comes from beyond the committed ones that were read.
+        // Truncate again, so that no uncommitted row is beyond the last committed one that was read.
         let mut bytes = 0;
         let fits = |(_, body): &(Row, B)| {
             let fits = bytes < bytes_max;

@@ -13,7 +13,8 @@ pub(crate) enum Extent {
     End,
     /// The index describes missing rows, and must be rebuilt.
     Rows,
-    /// Deleted rows may also have reappeared. Reap epochs are reset, so that peers recognise a stale replica.
+    /// Deleted rows may also have reappeared. Purge epochs are reset, so that peers recognise a stale
+    /// replica.
     OldRows,
 }
 

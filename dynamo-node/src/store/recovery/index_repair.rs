@@ -19,7 +19,7 @@ use crate::store::index::recount::{self, Recount, arc_in, leaves_in, part_of};
 /// The most object data to read while shards are paused.
 const READ_BYTES_MAX: u64 = 64 * 1024 * 1024;
 
-/// Derives the lost rows from objects. Reap epochs come back from peers. If the node state is lost, the
+/// Derives the lost rows from objects. Purge epochs come back from peers. If the node state is lost, the
 /// incarnation is deleted too, so that recovery reports data loss.
 pub(crate) fn from_objects(engine: &Engine, blocks: &Affected) -> EngineResult<Rows> {
     let (mut rows, mut leaf_log) = (Rows::new(), LeafLog::default());

@@ -226,7 +226,7 @@ impl<'a> Keyspaces<'a> {
     }
 }
 
-/// The severity when a keyspace may hold stale rows. The index is rebuilt, and stale reap epochs are safe.
+/// The severity when a keyspace may hold stale rows. The index is rebuilt, and stale purge epochs are safe.
 fn extent_of_old_rows(space: Space) -> Extent {
     if space == Space::Index { Extent::Rows } else { Extent::OldRows }
 }

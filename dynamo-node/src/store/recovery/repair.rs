@@ -308,7 +308,6 @@ impl StoreState {
         Ok(())
     }
 
-    /// Recounts the hints.
     fn recount_hints(&self) -> EngineResult<()> {
         let mut rows = Vec::new();
         for entry in self.engine.range(Space::Hints, ..) {

@@ -16,12 +16,12 @@ use crate::store::StoreConfig;
 
 const WALL: Timestamp = Timestamp(500);
 
-/// A partition's span of leaves, cut once.
+/// The children of a partition's root span.
 fn spans(arc: TokenRange) -> Vec<Span> {
     Span::of(arc).children().collect()
 }
 
-/// A query of any kind.
+/// A random query.
 fn query(script: &mut Script) -> Query {
     let arc = any_arc(script);
     let row = script.row();
@@ -68,7 +68,7 @@ fn query(script: &mut Script) -> Query {
     }
 }
 
-/// What was wrong with a corrupt record is said in other words.
+/// Clears the message of a corruption error, which differs between the store and the model.
 fn plainly<T>(result: Result<T, StoreFailure>) -> Result<T, StoreFailure> {
     result.map_err(|failure| match failure {
         StoreFailure::Damaged(_) => StoreFailure::Damaged(String::new()),
@@ -88,7 +88,7 @@ fn step(fixture: &mut Fixture, script: &mut Script) {
     assert_eq!(plainly(fixture.run_any(op.clone())), plainly(expected), "{op:?}");
 }
 
-/// Which kinds of things there are.
+/// Whether the store has conflicts, garbage, hints, quarantined records and epochs.
 fn kinds(store: &MemoryStore) -> [bool; 5] {
     let MemoryStore { conflicts, garbage, hints, quarantined, epochs, .. } = store;
     let are_none = [conflicts.is_empty(), garbage.is_empty(), hints.is_empty(), quarantined.is_empty()];
@@ -102,7 +102,7 @@ fn run_seed(seed: u64, lanes: usize) {
     let dir = fresh_dir();
     for start in 1..=3 {
         let config = StoreConfig { lanes, sync_interval_ms: 5, ..unlimited() };
-        // It changes its format between two starts.
+        // Some seeds upgrade the format between two starts.
         let protocol = if start <= seed % 3 { Protocol::FIRST } else { Protocol::NEWEST };
         let mut fixture = open_in(protocol, dir.path(), config).unwrap();
         assert_eq!(fixture.durable.boot, Boot(start));

@@ -27,7 +27,7 @@ use crate::store::format::layout::Space;
 const OBJECTS: &str = "1";
 const INDEX: &str = "3";
 
-/// Small memtables, so that there are tables soon, and nothing is remembered of what was read.
+/// Small memtables, so that tables appear early, and no row cache.
 fn config() -> StoreConfig {
     StoreConfig { memtable_bytes: 256 * 1024, cache_bytes: 0, ..unlimited() }
 }
@@ -45,15 +45,15 @@ pub(super) fn tables(dir: &Path, keyspace: &str) -> Vec<PathBuf> {
     files.into_iter().rev().map(|(_, path)| path).collect()
 }
 
-/// Writes other bytes over some of a file, at so many hundredths of its length.
+/// Overwrites a few bytes at a percentage of the file's length.
 fn corrupt(path: &Path, percent: u64) {
-    // The store may run, and have no use for it any more.
+    // A running store may have deleted the file.
     let Ok(file) = File::options().write(true).open(path) else { return };
     let at = file.metadata().unwrap().len() * percent / 100;
     file.write_all_at(&[0x5a; 24], at).unwrap();
 }
 
-/// A closed store with some hundred keys in tables, and what it holds.
+/// Creates a closed store with 200 keys in tables, and returns its rows.
 fn filled(dir: &Path) -> Rows {
     filled_in(Protocol::NEWEST, dir)
 }
@@ -74,8 +74,8 @@ fn filled_in(protocol: Protocol, dir: &Path) -> Rows {
     rows
 }
 
-/// Writes rows, each when nothing is corrupt any more where it belongs, and waits until whatever is due was
-/// compacted: the engine's own workers find nothing to merge then.
+/// Writes rows once their blocks are repaired, then waits for due compactions, so that the engine's own
+/// workers find none.
 fn fill_calmly(fixture: &mut Fixture, rows: &[Row]) {
     for row in rows {
         let held =
@@ -97,7 +97,7 @@ fn is_intact(fixture: &Fixture) -> bool {
     Space::ALL.iter().all(|&space| find_corrupt(&fixture.store.state.engine, space, &all).unwrap().is_none())
 }
 
-/// What is missing is little, lies where the store says that it lost something, and nothing else has changed.
+/// Asserts that only a few rows are missing, all within a reported loss, and that the rest are unchanged.
 fn assert_lost_little(fixture: &Fixture, before: &Rows) {
     let after = fixture.rows();
     let missing: Vec<&Row> = before.objects.keys().filter(|row| !after.objects.contains_key(row)).collect();
@@ -148,7 +148,7 @@ fn patching_keeps_newer_rows_and_resurrects_no_older_ones() {
     check();
 }
 
-/// The filter of a small table takes many keys for its own.
+/// The Bloom filter of a small table has many false positives.
 #[test]
 fn a_corrupt_first_block_loses_no_row_outside_its_table() {
     let dir = fresh_dir();
@@ -214,7 +214,7 @@ fn reads_of_a_lost_row_fail_until_the_loss_is_reported() {
         match held {
             Ok(Found::Held { record, .. }) if record.is_some() => {}
             Err(StoreFailure::Damaged(_)) => lost = lost.or(Some(row.clone())),
-            // Its neighbour was met first.
+            // Reading a neighbouring row has already triggered the repair.
             Ok(_) => assert!(fixture.lost.iter().any(|arc| arc.contains(row.token())), "it is no absence"),
             Err(failure) => panic!("{failure}"),
         }
@@ -269,7 +269,7 @@ fn damage_the_index(protocol: Protocol) {
     }
 
     let mut fixture = open(dir.path(), config()).unwrap();
-    // What the node keeps of itself went with a block when nobody else knew it.
+    // Save the node state again, since a corrupt block may have lost it while the store was closed.
     let ticket = fixture.submit(StoreOp::Keep(Box::new(kept(1))));
     assert_eq!(fixture.synced(ticket), Durability::Synced);
     tables(dir.path(), INDEX).iter().for_each(|table| corrupt(table, 40));
@@ -289,15 +289,14 @@ fn a_store_opens_with_corrupt_leaf_log_and_objects() {
     let dir = fresh_dir();
     let before = filled(dir.path());
     corrupt(&tables(dir.path(), OBJECTS)[0], 50);
-    // Near the front: almost half of the smallest table describes the table itself, and without that it is
-    // not opened at all.
+    // Stay near the start: almost half of the smallest table is metadata, without which it does not open.
     tables(dir.path(), INDEX).iter().for_each(|table| corrupt(table, 30));
     let mut fixture = open(dir.path(), config()).unwrap();
     assert!(list(&mut fixture, RING).is_ok());
     assert_lost_little(&fixture, &before);
 }
 
-/// What replaces a block has to fit in its place, and tombstones are the shortest of all rows.
+/// A filler must fit in the block that it replaces, and tombstones are the shortest rows.
 #[test]
 fn a_corrupt_block_of_tombstones_resurrects_nothing() {
     let dir = fresh_dir();

@@ -25,7 +25,7 @@ struct Layers {
 }
 
 impl Layers {
-    /// Writes and removes up to so many keys that lie near each other. Some of them twice.
+    /// Makes `count` random writes and deletes in one key range. Keys may repeat.
     fn write(&mut self, count: u64) {
         let (first, width) = (self.script.draw() % KEYS, 1 + self.script.draw() % KEYS);
         for _ in 0..count {
@@ -52,7 +52,7 @@ impl Layers {
         await_condition("it is in a table", || self.engine.flush_progress().0 == 0);
     }
 
-    /// Flips bits among the rows of some tables.
+    /// Flips random bits in the data blocks of some tables.
     fn damage(&mut self) {
         for (path, rows_bytes) in self.engine.tables(Space::Objects) {
             let mut bytes = fs::read(&path).unwrap();
@@ -77,7 +77,7 @@ impl Layers {
     }
 }
 
-/// Takes every corrupt block of objects out, and says between which keys each lay.
+/// Patches every corrupt object block, and returns their key ranges.
 pub(super) fn patch_corrupt_blocks(engine: &Engine) -> Vec<RangeInclusive<ByteView>> {
     let damage = blocks::find_corrupt(engine, Space::Objects, &Suspect::Keys(Vec::new(), None)).unwrap();
     let affected = blocks::affected(engine, Space::Objects, damage.blocks).unwrap();

@@ -37,7 +37,7 @@ use crate::store::index::leaf_log::LeafLog;
 use crate::store::recovery::data_loss::DataLoss;
 use crate::store::recovery::journals::validate;
 
-/// Writes so many batches, each synced by itself, and says what was written.
+/// Writes individually synced batches, and returns the script with its model.
 fn write_batches(dir: &Path, seed: u64, batches: usize) -> Script {
     let mut script = Script::new(seed);
     let mut fixture = open(dir, unlimited()).unwrap();
@@ -52,27 +52,27 @@ fn write_batches(dir: &Path, seed: u64, batches: usize) -> Script {
     script
 }
 
-/// The same, with every row in a table, and none in a journal.
+/// Like [`write_batches`], but leaves every row in a table and none in a journal.
 fn write_in_tables(dir: &Path, seed: u64) -> Script {
     let script = write_batches(dir, seed, 60);
     let engine = Engine::open(&dir.join("db"), &StoreConfig::default()).unwrap();
     assert!(engine.seal_memtables().unwrap());
     await_condition("a flush", || engine.flush_progress().0 == 0);
     drop(engine);
-    // The engine begins another journal once there are 64 MB in the first.
+    // Simulate the journal rotation that happens at 64 MB.
     fs::remove_file(journal(dir)).unwrap();
     fs::File::create(dir.join("db/1.jnl")).unwrap();
     script
 }
 
-/// What a node leaves that dies while it writes one more batch, with this record in it. Gives back where the
-/// journal has that batch.
+/// Makes `dead` the directory of a node that crashed while writing this value. Returns the batch's position
+/// in the journal.
 fn die_while_writing(dir: &Path, dead: &Path, value: Vec<u8>) -> Range<usize> {
     let mut fixture = open(dir, unlimited()).unwrap();
     copy_dir(dir, dead);
-    // It stands for the store itself where its machine stopped, and not for a copy.
+    // This simulates a crashed store, so it must not be detected as a copy.
     fs::remove_file(dead.join("PLACE")).unwrap();
-    // Since it was opened before, it is as long as what was written to it.
+    // A reopened journal has no preallocated tail.
     let length = || usize::try_from(fs::metadata(journal(dir)).unwrap().len()).unwrap();
     let begin = length();
     let merge = OpKind::Merge { record: holding(value), stamped: 0 };
@@ -101,12 +101,12 @@ fn holding(value: Vec<u8>) -> Arc<Record> {
     Arc::new(record)
 }
 
-/// Changes bytes of the journal of a store that nobody has open.
+/// Overwrites bytes in the journal of a closed store.
 fn write_over(dir: &Path, at: usize, bytes: &[u8]) {
     fs::File::options().write(true).open(journal(dir)).unwrap().write_all_at(bytes, at as u64).unwrap();
 }
 
-/// Opens a copy of a store whose journal is changed first.
+/// Copies a store, modifies the copy and opens it.
 fn open_changed(dir: &Path, change: impl FnOnce(&Path)) -> (TempDir, Fixture) {
     let copy = fresh_dir();
     copy_dir(dir, copy.path());
@@ -160,7 +160,7 @@ fn a_truncated_journal_is_detected() {
     fixture.check_derived();
 }
 
-/// Writes zeros over some of the journal, with whole batches behind them.
+/// Zeroes part of the journal, leaving valid batches after it.
 fn wipe_the_middle(dir: &Path) {
     let ends = ends(&fs::read(journal(dir)).unwrap());
     write_over(dir, ends[ends.len() / 2], &[0; 64]);
@@ -172,7 +172,7 @@ fn a_hole_in_the_journal_is_detected_and_the_file_preserved() {
     write_batches(dir.path(), 32, 40);
     wipe_the_middle(dir.path());
     let found = fs::read(journal(dir.path())).unwrap();
-    // Also by who does not know how far it had come, since an earlier release ran.
+    // Detection must work without the watermark, which an earlier release may not have written.
     fs::remove_file(dir.path().join("WITNESS")).unwrap();
     let fixture = open(dir.path(), unlimited()).unwrap();
     assert_eq!(fixture.durable.recovery, Recovery::LostData);
@@ -187,7 +187,7 @@ fn data_loss_is_reported_until_node_state_is_saved() {
     write_batches(dir.path(), 32, 40);
     wipe_the_middle(dir.path());
     for start in 2..=3 {
-        // It ends before the core has kept anything: its port is taken, it is killed, the power is cut.
+        // The process ends before saving the node state, as after a port conflict, a kill or a power failure.
         let durable = open(dir.path(), unlimited()).unwrap().durable;
         assert_eq!((durable.boot, durable.recovery), (Boot(start), Recovery::LostData));
     }
@@ -211,13 +211,13 @@ fn data_loss_survives_an_interrupted_recovery() {
     let mut losses = DataLoss::begin(&directory).unwrap();
     let settled =
         validate(&directory.database(), &directory.salvage(), Some(BatchId::default()), &mut losses);
-    // Killed as soon as the journal has only what is whole.
+    // Crash right after the journal is reduced to its valid prefix.
     assert!(settled.unwrap().is_some());
     drop(directory);
     fs::remove_file(after.path().join("WITNESS")).unwrap();
     assert_eq!(open(after.path(), unlimited()).unwrap().durable.recovery, Recovery::LostData);
 
-    // The same of an earlier release, which noted how much of each journal had to be left.
+    // An earlier release recorded the expected journal lengths instead.
     let length = fs::metadata(journal(dir.path())).unwrap().len();
     fs::write(dir.path().join("JOURNALS"), format!("0 {}\n", length + 1)).unwrap();
     assert_eq!(open(dir.path(), unlimited()).unwrap().durable.recovery, Recovery::LostData);
@@ -255,8 +255,7 @@ fn a_rolled_back_database_is_detected() {
     assert_eq!((lost.boot, lost.recovery), (Boot(5), Recovery::LostData), "no database at all");
 }
 
-/// The engine would delete such a keyspace with all its tables, or all of them if it is the one with their
-/// names.
+/// The engine would delete a keyspace without `current`, or all keyspaces if it is the meta keyspace.
 #[test]
 fn a_keyspace_without_its_smallest_file_keeps_all_its_rows() {
     let dir = fresh_dir();
@@ -288,7 +287,7 @@ fn what_is_written_without_the_old_journal_is_not_hidden_by_tables() {
     assert_eq!((durable.recovery, durable.kept), (Recovery::Intact, Some(kept(1))));
 }
 
-/// An earlier release went on with such a store, and called it whole.
+/// An earlier release may have run on such a store and reported it as intact.
 #[test]
 fn missing_records_are_detected_by_their_count() {
     let dir = fresh_dir();
@@ -324,7 +323,7 @@ fn a_corrupt_record_is_evicted_from_the_row_cache() {
     assert!(matches!(verified, Ok(Found::Verified { damaged, .. }) if damaged.is_empty()));
 }
 
-/// A store in which one record with siblings is corrupt, and which.
+/// Creates a store in which one record with siblings is corrupt, and returns its row.
 fn damaged_conflict(dir: &Path, seed: u64) -> (Script, Row) {
     let mut script = write_batches(dir, seed, 60);
     script.model.minters.clear();
@@ -367,8 +366,7 @@ fn a_corrupt_record_fails_only_its_own_reads() {
     let Ok(Found::Hashes { rows, .. }) = hashes else { panic!("{hashes:?}") };
     assert!(rows.contains(&(row.clone(), hash)), "under the hash that it should have");
 
-    // What the other owners hold takes its place, and everything that was derived from the corrupt one is put
-    // right.
+    // Repair replaces the record, and corrects all data derived from it.
     let refill = op(&row, OpKind::Refill { record: Arc::clone(&record), stamped });
     script.model.run(StoreOp::Lane(refill.clone())).unwrap();
     let refilled = fixture.run_through(refill);
@@ -411,8 +409,8 @@ fn a_wrong_merkle_leaf_is_repaired() {
     open(dir.path(), unlimited()).unwrap().check_derived();
 }
 
-/// What is kept for an absent owner may be corrupt, too. It is listed, so that what lies behind it goes home;
-/// it is a replica, and goes only if its loss is accepted.
+/// A corrupt hint is still listed, so that later hints are delivered. It counts as a replica, so it is
+/// deleted only if its loss is accepted.
 #[test]
 fn a_corrupt_hint_hides_no_other_and_is_dropped_only_on_request() {
     let dir = fresh_dir();

@@ -22,11 +22,11 @@ const OPS: u64 = 100_000;
 const WINDOW: usize = 48;
 
 fn config() -> StoreConfig {
-    // Small memtables, so that some are killed while they are being flushed.
+    // Small memtables, so that some kills interrupt a flush.
     StoreConfig { memtable_bytes: 128 * 1024, sync_interval_ms: 5, ..unlimited() }
 }
 
-/// Runs the script for as long as it is let; for every completion it writes a line.
+/// Runs the script until it is killed, printing a line for each synced operation.
 #[test]
 #[ignore = "the crash test's child process"]
 fn child() {
@@ -64,7 +64,7 @@ fn child() {
     }
 }
 
-/// Lets a child run until it has acknowledged so many operations, kills it, and says which it acknowledged.
+/// Kills a child after `until` acknowledgements, and returns the acknowledged tickets.
 fn run_child(dir: &std::path::Path, seed: u64, until: usize) -> Vec<u64> {
     let mut child = Command::new(std::env::current_exe().unwrap())
         .args(["--ignored", "--exact", "--nocapture", concat!(module_path!(), "::child")].map(|argument| {
@@ -87,7 +87,7 @@ fn run_child(dir: &std::path::Path, seed: u64, until: usize) -> Vec<u64> {
     }
     child.wait().unwrap();
     assert!(acknowledged.len() >= until, "the child ended by itself");
-    // The last line may be cut short, and then name another operation than it should.
+    // The last line may be truncated, and so name the wrong operation.
     acknowledged.pop();
     acknowledged
 }
@@ -103,8 +103,7 @@ fn what_was_acknowledged_survives_kill_9_and_the_rest_is_a_prefix() {
         fixture.check_derived();
 
         let mut script = Script::new(seed);
-        // As far as the child can have come: the window beyond what it said, and what it said while it was
-        // killed.
+        // Replay as far as the child can have got: its window, plus the output lost in the kill.
         let last = acknowledged.iter().copied().max().map_or(0, |last| usize::try_from(last).unwrap());
         for _ in 0..last + 3 * WINDOW {
             let op = script.any_op();

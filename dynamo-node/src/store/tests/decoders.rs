@@ -9,7 +9,7 @@ use crate::store::datadir::watermark::Watermark;
 use crate::store::engine::journal::{BatchId, Contents};
 use crate::store::format::{encoding, layout};
 
-/// Hands bytes to everything that reads rows, keys and small files.
+/// Passes bytes to every decoder of rows, keys and small files.
 fn decode_everything(bytes: &[u8]) {
     _ = encoding::decode_record(bytes);
     _ = encoding::decode_hint(bytes);
@@ -36,7 +36,7 @@ proptest! {
         decode_everything(&bytes);
     }
 
-    /// The hash fits, so that what is under it is read.
+    /// A valid hash lets the payload reach its decoder.
     #[test]
     fn no_bytes_with_a_valid_hash_make_a_decoder_panic(format in 0_u8..5, bytes in vec(any::<u8>(), 0..200)) {
         let mut row = encoding::encode_hashed(&bytes);

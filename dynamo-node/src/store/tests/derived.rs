@@ -17,8 +17,8 @@ use crate::store::format::layout::{self, Space};
 use crate::store::index::leaf_log::LeafLog;
 
 impl Fixture {
-    /// Checks everything that could be derived from the rows, in memory and on the disk, against a scan of
-    /// them. Everything must be committed, and readable.
+    /// Checks all derived data, in memory and on disk, against a scan. All rows must be committed and
+    /// readable.
     pub(super) fn check_derived(&self) {
         let rows = self.rows();
         let scanned = rows.scanned();
@@ -29,7 +29,7 @@ impl Fixture {
         self.check_counts(&found, &rows, &scanned);
     }
 
-    /// The same against what a model has kept up, whose corrupt records cannot be scanned.
+    /// Checks derived data against the model instead, since corrupt records cannot be scanned.
     pub(super) fn check_against(&self, store: &MemoryStore) {
         let found = self.index();
         assert_eq!(found.conflicts, store.conflicts, "the conflict index");
@@ -57,7 +57,7 @@ impl Fixture {
         }
     }
 
-    /// The index as it lies on the disk.
+    /// Reads the index from the engine.
     fn index(&self) -> IndexRows {
         let leaf_log = LeafLog::read(&self.store.state.engine).unwrap();
         let leaves = (0..).zip(leaf_log.leaves().iter().copied()).filter(|(_, sum)| *sum != 0).collect();
@@ -85,7 +85,7 @@ impl Fixture {
     }
 }
 
-/// What the index says, row by row.
+/// The decoded contents of the index.
 #[derive(Default)]
 struct IndexRows {
     conflicts: BTreeMap<Row, ConflictNote>,

@@ -21,7 +21,7 @@ fn refusal(dir: &std::path::Path, cluster: ClusterId, node: NodeId) -> OpenError
     }
 }
 
-/// Leaves the format as it is.
+/// Opens the store without raising its format.
 fn open(dir: &std::path::Path, config: StoreConfig) -> Result<Fixture, OpenError> {
     open_in(Protocol::FIRST, dir, config)
 }
@@ -71,7 +71,7 @@ fn a_directory_of_another_cluster_node_or_format_is_refused_and_left_alone() {
     }
 }
 
-/// A newer protocol is in force: an older release learns it from the first line, and reads nothing else.
+/// An older release must detect the newer format from the first line of `FORMAT`, before it reads any row.
 #[test]
 fn the_first_incompatible_row_raises_the_format() {
     let dir = fresh_dir();
@@ -95,7 +95,7 @@ fn the_first_incompatible_row_raises_the_format() {
     assert!(format().starts_with("dynamo-store 7\n"), "{}", format());
     drop(fixture);
 
-    // The process was killed between the two: the format is ahead of what is there, or was put right by hand.
+    // `FORMAT` may disagree with the rows after a crash between the two writes, or after a manual edit.
     for line in ["dynamo-store 4", "dynamo-store 5", "dynamo-store 6", "dynamo-store 7", "dynamo-\u{0}"] {
         let rest = format().split_once('\n').unwrap().1.to_owned();
         fs::write(dir.path().join("FORMAT"), format!("{line}\n{rest}")).unwrap();
@@ -117,7 +117,7 @@ fn somebody_elses_files_are_not_taken_for_a_store() {
     assert!(matches!(refused, OpenError::NotAStore { .. }), "{refused}");
 }
 
-/// As the engine leaves it before its last step, and we before ours.
+/// Simulates a crash before the last initialisation step of both the engine and the store.
 #[test]
 fn an_interrupted_first_start_is_retried() {
     for version in [None, Some(""), Some("FJ")] {
@@ -177,7 +177,7 @@ fn a_copy_of_a_running_store_lacks_data_and_one_of_a_stopped_store_does_not() {
     assert_eq!(found(&dead), Recovery::Intact);
     assert_eq!(found(dir.path()), Recovery::Intact, "the store itself");
 
-    // Until the node has kept word of it, each start says so; a store that is only moved is none.
+    // Every start reports the loss until the node state is saved. A renamed directory is not a copy.
     assert_eq!((found(&live), found(&live)), (Recovery::LostData, Recovery::LostData));
     fs::rename(&dead, &moved).unwrap();
     assert_eq!(found(&moved), Recovery::Intact);

@@ -19,11 +19,11 @@ use crate::store::format::layout::Space;
 
 const MIB: u64 = 1024 * 1024;
 
-/// Where the small file system is, for the test that runs in it.
+/// Passes the mount point to the child process.
 const VARIABLE: &str = "DYNAMO_TEST_SMALL_DISK";
 
-/// Runs a test in a process of its own, which sees a file system of so many megabytes. Where the system lets
-/// nobody mount one, the test is reported as skipped.
+/// Runs a test in a child process with a private tmpfs of `mib` MiB. Skips the test if mounting is not
+/// permitted.
 fn on_a_small_disk(test: &str, mib: u32, run: impl FnOnce(&Path)) {
     if let Some(dir) = std::env::var_os(VARIABLE) {
         return run(Path::new(&dir));
@@ -46,8 +46,8 @@ fn on_a_small_disk(test: &str, mib: u32, run: impl FnOnce(&Path)) {
     assert!(ended.status.success() && said.contains(" 1 passed"), "{said}");
 }
 
-/// Takes what is free on a disk, but for so many bytes, once no flush or compaction is running or due. One that was granted
-/// its space before would run into the full disk, and stop the engine.
+/// Fills the disk except for `left_bytes`, once no flush or compaction is running or due. One that had
+/// already claimed its space would hit the full disk and poison the engine.
 fn take_all_but(disk: &Path, left_bytes: u64, fixture: &Fixture) {
     let state = &fixture.store.state;
     let engine = &state.engine;
@@ -100,7 +100,7 @@ fn reclaiming_space_never_fills_the_disk() {
         take_all_but(disk, 30 * MIB, &fixture);
         drop_all(&mut fixture, 0..3_000);
         let state = &fixture.store.state;
-        // What the reserve gives back may be just enough.
+        // The released reserve may be just enough for the compaction.
         let is_tried = || state.scheduler.is_short() || state.engine.tombstones() == 0;
         await_condition("the space of what was removed is wanted", is_tried);
         assert_eq!((fixture.store.status().records, fixture.rows().objects.len()), (3_000, 3_000));
@@ -126,8 +126,8 @@ fn the_output_of_a_failed_compaction_is_deleted() {
         await_condition("the tables are written", || bytes() > 30 * MIB);
         let left_bytes = bytes() / 2;
         take_all_but(disk, left_bytes, &fixture);
-        // As if somebody else had taken the room since it was looked at, and all that would be given back:
-        // tables that were compacted away, and the reserve, which is not recreated on a disk so full.
+        // Simulate another process filling the disk after the space check. It also takes all that could be
+        // freed: obsolete tables, and the reserve, which is not recreated on a disk this full.
         await_condition("no other tables are left", || holds_nothing_else(engine));
         fs::remove_file(dir.join("RESERVE")).unwrap();
         take(disk, "more", left_bytes);
@@ -156,7 +156,7 @@ fn in_use_bytes(engine: &Engine) -> u64 {
     Space::ALL.iter().map(|&space| engine.table_bytes(space)).sum()
 }
 
-/// Whether no tables lie there but those in use.
+/// Whether all table files are in use.
 fn holds_nothing_else(engine: &Engine) -> bool {
     Space::ALL.iter().all(|&space| {
         fs::read_dir(engine.path(space).join("tables")).unwrap().count() == engine.tables(space).len()

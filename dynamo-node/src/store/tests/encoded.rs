@@ -13,7 +13,7 @@ use shared::wire;
 use super::limits::{op, write};
 use super::{Fixture, arc_of, fresh_dir, open, row, unlimited};
 
-/// A record that one more write was minted on, by an actor of its own.
+/// Applies one more write to a record, under a new actor.
 fn after(mut record: Record, request: u8, write: impl Fn(u128) -> Write) -> Record {
     let actor = Actor(request.into());
     record.mint(write(request.into()), &mut Minter::new(actor), actor, &Bounds::NONE).unwrap();

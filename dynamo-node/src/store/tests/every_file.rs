@@ -20,7 +20,7 @@ use super::{CLUSTER, Fixture, copy_dir, fresh_dir, one_by_one, open, open_in, un
 use crate::store::read::view::ShardView;
 use crate::store::{Completion, OpenError, Opened, Store, StoreConfig};
 
-/// The seeds of a long run. `DYNAMO_DAMAGE_SEEDS` has the first, and how many.
+/// The seeds of a long run. `DYNAMO_DAMAGE_SEEDS` gives the first and the count.
 pub(super) fn long_run_seeds() -> Range<u64> {
     let seeds = std::env::var("DYNAMO_DAMAGE_SEEDS").unwrap_or_else(|_| "2 5".to_owned());
     let (first, count) = seeds.split_once(' ').expect("two numbers");
@@ -28,7 +28,7 @@ pub(super) fn long_run_seeds() -> Range<u64> {
     first..first + count
 }
 
-/// A store as it was closed last, as it was once before, and another node's.
+/// A closed store, an older copy of it, and another node's store.
 struct Story {
     script: Script,
     others_script: Script,
@@ -37,7 +37,7 @@ struct Story {
     others: TempDir,
 }
 
-/// So little is kept in memory that there are some tables.
+/// Small memtables, so that there are several tables.
 fn config() -> StoreConfig {
     StoreConfig { memtable_bytes: 32 * 1024, ..unlimited() }
 }
@@ -66,11 +66,11 @@ impl Story {
         files(self.now.path()).into_iter().filter(|file| file != Path::new("RESERVE")).collect()
     }
 
-    /// Damages one file, opens the store, and holds what comes of it against what was acknowledged.
+    /// Corrupts one file, opens the store, and checks the result against the acknowledged writes.
     fn check(&mut self, file: &Path, damage: Damage) {
         let dir = fresh_dir();
         copy_dir(self.now.path(), dir.path());
-        // Whose rows a table has is seen only by reading it.
+        // A table from another store is detected only when it is read.
         let is_other = matches!(damage, Damage::Older | Damage::Anothers);
         if is_other && is_table(file) {
             return;
@@ -92,15 +92,14 @@ impl Story {
     fn hold(&self, mut fixture: Fixture, file: &Path, damage: Damage, what: &str) {
         let recovery = fixture.durable.recovery;
         assert_ne!(recovery, Recovery::Fresh, "{what}");
-        // A block of a table is checked when it is read, and a compaction that meets a corrupt one ends the
-        // store.
+        // Blocks are verified only on read, and a compaction that hits a corrupt one poisons the store.
         let has_rotted = is_table(file) && damage == Damage::FlippedBit;
         let view = ShardView::new(&fixture.store.state);
         let mut lost = Vec::new();
         for (row, record) in &self.script.model.store.objects {
             let found = view.object(row);
-            // Where a compaction was due, a corrupt block is taken out at once. That is told before anything
-            // is read without it.
+            // If a compaction was due, the corrupt block is patched immediately. The loss is reported before
+            // any read misses its rows.
             lost.extend(fixture.completions.try_iter().filter_map(|told| match told {
                 Completion::Lost(arc) if has_rotted => Some(arc.first..=arc.last),
                 _ => None,
@@ -126,12 +125,12 @@ impl Story {
             assert_eq!(fixture.rows(), self.script.model.rows(), "{what}");
             return;
         }
-        // What is kept now says what follows from the loss: the next start is an ordinary one.
+        // Saving the node state acknowledges the loss, so the next start is normal.
         let ticket = fixture.submit(StoreOp::Keep(Box::new(kept(1))));
         assert_eq!(fixture.synced(ticket), Durability::Synced);
     }
 
-    /// Whether any row ever was this record, here or at the other node.
+    /// Whether either node ever stored this record.
     fn had(&self, found: &std::sync::Arc<dynamo_core::record::Record>) -> bool {
         let histories = [&self.script, &self.others_script].map(|script| &script.model.history);
         let mut changes = histories.into_iter().flatten().flat_map(|(_, changes)| changes);
@@ -143,9 +142,9 @@ fn is_table(file: &Path) -> bool {
     file.parent().is_some_and(|folder| folder.ends_with("tables"))
 }
 
-/// Writes a number of batches, each synced by itself, and closes the store.
+/// Writes individually synced batches, and closes the store.
 fn write(script: &mut Script, mut fixture: Fixture, batches: usize) {
-    // Each start mints under other actors.
+    // Each start uses new actors.
     script.model.minters.clear();
     let before = script.model.history.len();
     let written = |script: &Script| {
@@ -176,7 +175,7 @@ fn no_corrupt_file_causes_silent_data_loss_in_format_4() {
 
 fn damage_each_file(mut story: Story) {
     for (number, file) in story.files().iter().enumerate() {
-        // Each file in two ways, another two for the next.
+        // Corrupt each file in two ways, rotating through the kinds.
         for damage in [number * 2, number * 2 + 1] {
             story.check(file, Damage::ALL[damage % Damage::ALL.len()]);
         }

@@ -47,7 +47,7 @@ fn run_child(dir: &Path, seed: u32, library: &Path, disk: &Path, fail_at: u32) -
     child.env("FAIL_AT", fail_at.to_string()).stdout(Stdio::null()).status().unwrap().code()
 }
 
-/// Compiles what takes the place of the disk, for `LD_PRELOAD`.
+/// Compiles the `LD_PRELOAD` library that simulates the disk.
 fn disk_library(folder: &Path) -> PathBuf {
     let library = folder.join("disk.so");
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/src/store/tests/disk.c");
@@ -57,8 +57,8 @@ fn disk_library(folder: &Path) -> PathBuf {
     library
 }
 
-/// Runs an ignored test in a process that has that library. Each of `files` is a variable of it, and the name
-/// of its file in `lab`.
+/// Runs an ignored test in a child process with that library. `files` maps its environment variables to file
+/// names in `lab`.
 pub(super) fn pass_on_own_disk(test: &str, lab: &Path, files: &[(&str, &str)]) {
     let mut child = Command::new(std::env::current_exe().unwrap());
     child.args(["--ignored", "--exact", test.strip_prefix("dynamo_node::").unwrap_or(test)]);
@@ -75,7 +75,7 @@ fn writes_acknowledged_after_a_failed_sync_survive_power_loss() {
     assert_eq!(run_child(dir.path(), 1, &library, &disk, 12), Some(5), "the store gives up");
     assert_eq!(run_child(dir.path(), 2, &library, &disk, 0), Some(0), "and goes on after a start");
 
-    // The power is cut.
+    // Simulate a power failure.
     fs::copy(&disk, journal(dir.path())).unwrap();
     let mut fixture = open(dir.path(), unlimited()).unwrap();
     assert_eq!(fixture.durable.recovery, Recovery::Intact);

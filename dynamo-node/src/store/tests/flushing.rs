@@ -19,7 +19,7 @@ use crate::store::format::layout::Space;
 
 const MIB: u64 = 1024 * 1024;
 
-/// So many rows of 4 KiB fill a memtable.
+/// This many rows of 4 KiB fill a memtable.
 const ROWS: u16 = 1_024;
 
 fn open_beside_requests(dir: &Path) -> Fixture {
@@ -40,7 +40,7 @@ fn commit(engine: &Engine, numbers: std::ops::Range<u16>, value: Option<&[u8]>) 
     engine.commit(numbers.map(row).collect(), Durability::Buffered).unwrap();
 }
 
-/// Fills the memtable, and waits until the store has made a table of it by itself.
+/// Fills the memtable, and waits for the automatic flush.
 fn fill_and_await_flush(engine: &Engine, first: u16, byte: u8) {
     commit(engine, first..first + ROWS, Some(&[byte; 4 * 1024]));
     await_condition("a flush", || engine.memtable_bytes() < MIB && engine.flush_progress().0 == 0);

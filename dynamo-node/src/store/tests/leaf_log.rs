@@ -34,7 +34,7 @@ fn the_released_format_has_a_row_for_each_leaf_and_the_next_writes_none() {
     assert_eq!(leaf_rows(&fixture), 50);
     fixture.store.close();
 
-    // Entries hold over rows, so they go on whatever `FORMAT` says.
+    // Log entries override format 4 rows, so the log continues regardless of `FORMAT`.
     let format = std::fs::read_to_string(dir.path().join("FORMAT")).unwrap();
     std::fs::write(dir.path().join("FORMAT"), format.replace("store 5", "store 4")).unwrap();
     let mut fixture = open_in(Protocol::FIRST, dir.path(), unlimited()).unwrap();
@@ -52,7 +52,7 @@ fn wrapping_around_loses_no_leaf() {
     for batch in 0..10_000 {
         leaf_log.follow(if batch < 100 { Protocol::FIRST } else { Protocol::NEWEST });
         let count = if script.one_in(50) { 200 } else { 1 };
-        // Few enough that some change again, and some of them back to zero.
+        // Few enough leaves that some change repeatedly, and some return to zero.
         let leaf = |_| (u32::try_from(script.draw() % 20_000).unwrap() * 13, u128::from(script.draw() % 4));
         let leaves: Vec<_> = (0..count).map(leaf).collect();
         let range = u8::try_from(script.draw() % if batch < 2_000 { 256 } else { 3 }).unwrap();

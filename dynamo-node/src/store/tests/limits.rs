@@ -39,7 +39,7 @@ fn record() -> Arc<Record> {
     record_of(1)
 }
 
-/// So many values beside each other.
+/// A record with this many siblings.
 fn record_of(values: u128) -> Arc<Record> {
     let (mut record, mut minter) = (Record::default(), Minter::new(Actor(1)));
     for request in 1..=values {
@@ -87,7 +87,7 @@ fn below_the_low_water_mark_writes_are_refused_and_reads_and_hand_off_go_on() {
     let forgot = fixture.run_through(op(OpKind::ForgetIf { owner: ABSENT, hash: record().hash() }));
     assert!(forgot.forgot);
 
-    // Whatever brings room back goes on, and what stands in its way.
+    // Operations that free space still run, and so do their prerequisites.
     let raise = Raise { partition, arc, to: 1, is_owner: true };
     fixture.run_through_any(StoreOp::Raise(raise));
     fixture.run_through_any(StoreOp::MendLeaf { partition, leaf: leaf_of(arc.first) });
@@ -147,7 +147,7 @@ fn a_full_hint_store_refuses_beforehand_and_takes_hints_again_when_some_are_deli
         let (_, effected) = fixture.run(refused);
         assert!(matches!(effected, Err(StoreFailure::Full(_))), "{effected:?}");
     }
-    // A mark is only a help: it is left out, and what it belongs to is done.
+    // A mark is only an optimisation: it is skipped, and its write succeeds.
     assert!(fixture.run_through(coordinate(3, true)).minted.is_some());
     assert_eq!(fixture.store.marks_skipped(), 1);
     let effected = fixture.run_through(keep(HintBody::Mark));

@@ -56,10 +56,10 @@ use model::{Rows, partitions};
 const CLUSTER: ClusterId = ClusterId(0xc1);
 const NODE: NodeId = NodeId(0xa);
 
-/// Longer than anything takes; only a store that is stuck is found by it.
+/// Generous enough that only a hung store times out.
 const WAIT_MAX: Duration = Duration::from_mins(1);
 
-/// An open store, and what it said that nobody has asked for yet.
+/// An open store and its unconsumed completions.
 struct Fixture {
     store: Store,
     durable: Durable,
@@ -72,7 +72,7 @@ struct Fixture {
     tickets: u64,
 }
 
-/// A configuration in which nothing is full.
+/// A configuration without space limits.
 fn unlimited() -> StoreConfig {
     StoreConfig { disk_free_bytes_min: 0, ..StoreConfig::default() }
 }
@@ -81,17 +81,17 @@ fn fresh_dir() -> TempDir {
     tempfile::tempdir().unwrap()
 }
 
-/// For whoever takes what the store tells at once as if it came by itself.
+/// Adapts a callback for single completions to batches.
 fn one_by_one(complete: impl Fn(Completion) + Send + Sync + 'static) -> Complete {
     Box::new(move |completions| completions.into_iter().for_each(&complete))
 }
 
-/// In the newest format, as the stores of a new cluster are.
+/// Opens a store in the newest format, as a new cluster does.
 fn open(dir: &Path, config: StoreConfig) -> Result<Fixture, OpenError> {
     open_in(Protocol::NEWEST, dir, config)
 }
 
-/// In the format of a protocol, unless it has a newer one.
+/// Opens a store in at least this protocol's format.
 fn open_in(protocol: Protocol, dir: &Path, config: StoreConfig) -> Result<Fixture, OpenError> {
     let (sender, completions) = channel();
     let complete = one_by_one(move |completion| _ = sender.send(completion));
@@ -110,7 +110,7 @@ fn row(key: &str) -> Row {
     Row::new(BucketId(1), Key::new(key.to_owned()).unwrap())
 }
 
-/// The partition that a row lies in, and its arc.
+/// A row's partition and its token range.
 fn arc_of(row: &Row) -> (PartitionId, TokenRange) {
     let partition = partitions().of(row.token());
     let (first, last) = (partitions().first_token(partition), partitions().last_token(partition));
@@ -125,12 +125,12 @@ fn await_condition(what: &str, mut condition: impl FnMut() -> bool) {
     }
 }
 
-/// Changes the last byte of a committed object behind the back of the store, which must be closed.
+/// Corrupts the last byte of a committed object. The store must be closed.
 fn corrupt_object(dir: &Path, row: &Row) {
     corrupt_object_in(&Engine::open(&dir.join("db"), &StoreConfig::default()).unwrap(), row);
 }
 
-/// The same in a database that is open.
+/// Like [`corrupt_object`], in an open database.
 fn corrupt_object_in(engine: &Engine, row: &Row) {
     let key = ByteView::from(layout::row_key(row));
     let mut bytes = engine.get(Space::Objects, &key).unwrap().unwrap().to_vec();
@@ -145,7 +145,7 @@ fn journal(dir: &Path) -> PathBuf {
     files.find(|path| path.extension().is_some_and(|extension| extension == "jnl")).unwrap()
 }
 
-/// Where batches end.
+/// The end offset of each batch.
 fn ends(journal: &[u8]) -> Vec<usize> {
     let windows = journal.windows(13).enumerate();
     windows.filter(|(_, bytes)| bytes[0] == 3 && bytes.ends_with(b"FJL\x03")).map(|(at, _)| at + 13).collect()
@@ -188,7 +188,7 @@ impl Fixture {
         ticket
     }
 
-    /// Takes in one completion.
+    /// Receives one completion.
     fn listen(&mut self) {
         let completion = self.completions.recv_timeout(WAIT_MAX);
         match completion.unwrap_or_else(|_| panic!("the store is stuck: {:?}", self.poisoned)) {
@@ -234,7 +234,7 @@ impl Fixture {
         (ticket, effected)
     }
 
-    /// Runs an operation and waits until it has reached what it asked for.
+    /// Runs an operation and waits for its requested durability.
     fn run_through(&mut self, op: LaneOp) -> Effected {
         let wanted = op.durability;
         let (ticket, effected) = self.run(op);
@@ -242,7 +242,7 @@ impl Fixture {
         effected.unwrap()
     }
 
-    /// Runs whatever changes something, and waits until it is applied, or synced if it brings nothing.
+    /// Runs any mutation and waits until it is applied, or synced if it has no outcome.
     fn run_any(&mut self, op: StoreOp) -> Result<Option<Outcome>, StoreFailure> {
         let brings_nothing = matches!(op, StoreOp::ForgetQuarantined { .. });
         let ticket = self.submit(op);
@@ -253,7 +253,7 @@ impl Fixture {
         self.outcome(ticket).map(Some)
     }
 
-    /// Runs what is always synced, and waits until it is.
+    /// Runs a mutation that is always synced, and waits for the sync.
     fn run_through_any(&mut self, op: StoreOp) -> Option<Outcome> {
         let outcome = self.run_any(op).unwrap();
         if outcome.is_some() {
@@ -282,7 +282,7 @@ impl Fixture {
         })
     }
 
-    /// Everything that reads see.
+    /// All rows that are visible to reads.
     fn rows(&self) -> Rows {
         let view = ShardView::new(&self.store.state);
         let objects = view.objects(Token(0), Token(u128::MAX), None, usize::MAX).unwrap();

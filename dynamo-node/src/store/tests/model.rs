@@ -19,12 +19,12 @@ use shared::wire::telemetry::{RANGES, range_of};
 
 use crate::store::format::sizes::RangeSize;
 
-/// How the tests cut the ring.
+/// The partition count in these tests.
 pub(super) fn partitions() -> Partitions {
     Partitions::new(8).unwrap()
 }
 
-/// What a store holds, and nothing that could be derived from it.
+/// A store's contents, without derived data.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(super) struct Rows {
     pub(super) objects: BTreeMap<Row, Arc<Record>>,
@@ -33,17 +33,17 @@ pub(super) struct Rows {
     pub(super) quarantined: BTreeMap<Row, QuarantineEntry>,
 }
 
-/// What was applied, and how it came about.
+/// The applied state and its history.
 #[derive(Default)]
 pub(super) struct Model {
     pub(super) store: MemoryStore,
     pub(super) minters: Minters,
-    /// For every operation in order: where on the ring it was done, and what it changed.
+    /// The token and changes of each operation, in order.
     pub(super) history: Vec<(Token, Vec<Change>)>,
 }
 
 impl Model {
-    /// Runs an operation that changes something, as a store would; `None`: it brings nothing.
+    /// Runs a mutation as a store would. `None`: it has no outcome.
     pub(super) fn run(&mut self, op: StoreOp) -> Result<Option<Outcome>, StoreFailure> {
         let Self { store, minters, .. } = self;
         let (token, done) = match op {
@@ -92,7 +92,7 @@ fn told<T>(outcome: impl Fn(T) -> Outcome) -> impl Fn((T, Vec<Change>)) -> (Opti
 }
 
 impl Rows {
-    /// What a store holds and can read.
+    /// The readable contents of a store.
     fn of(store: &MemoryStore) -> Self {
         let MemoryStore { objects, hints, epochs, quarantined, damaged, .. } = store;
         let readable = objects.iter().filter(|(row, _)| !damaged.contains(row));
@@ -107,7 +107,7 @@ impl Rows {
         }
     }
 
-    /// The objects alone, which say what everything that is derived has to be.
+    /// A store with only the objects, for recomputing derived data.
     pub(super) fn scanned(&self) -> MemoryStore {
         let mut store = MemoryStore::default();
         store.objects = self.objects.clone();
@@ -125,7 +125,7 @@ impl Rows {
     }
 }
 
-/// How much each range of the ring holds, by looking at every object.
+/// The size of each range of the ring, recomputed from the objects.
 pub(super) fn sizes_of(objects: &BTreeMap<Row, Arc<Record>>) -> Vec<RangeSize> {
     let mut sizes = vec![RangeSize::default(); RANGES];
     for (row, record) in objects {

@@ -26,11 +26,11 @@ use super::{arc_of, row};
 const KEYS: u64 = 48;
 const OWNERS: u64 = 3;
 
-/// Draws operations, and applies each of them to a model, which says what the next one may have seen.
+/// Generates random operations, using a model for the state that each may have read.
 pub(super) struct Script {
     state: u64,
     pub(super) model: Model,
-    /// Another node, whose records arrive.
+    /// The minter of a peer that replicates to this store.
     peer: Minter,
 }
 
@@ -48,7 +48,7 @@ impl Script {
         mixed ^ (mixed >> 31)
     }
 
-    /// True once in so many times.
+    /// True with probability `1 / times`.
     pub(super) fn one_in(&mut self, times: u64) -> bool {
         self.draw().is_multiple_of(times)
     }
@@ -61,7 +61,7 @@ impl Script {
         NodeId(self.draw() % OWNERS)
     }
 
-    /// Anything that changes rows.
+    /// A random mutation.
     pub(super) fn any_op(&mut self) -> StoreOp {
         match self.draw() % 72 {
             0..3 => StoreOp::Sweep(self.sweep()),
@@ -129,7 +129,7 @@ impl Script {
         LaneOp { row, partition, arc, durability, kind }
     }
 
-    /// The epoch that another node may have read at: mostly this one's.
+    /// The purge epoch of a peer's read, which usually equals the local one.
     fn stamp(&mut self, partition: PartitionId) -> u64 {
         let raised = self.model.store.epoch(partition).raised;
         match self.draw() % 16 {
@@ -186,7 +186,7 @@ impl Script {
         LaneOp { row, partition, arc, durability: Durability::Buffered, kind }
     }
 
-    /// A write by somebody who saw what is held, or who did not.
+    /// A write, either blind or with the current context.
     fn write(&mut self, row: &Row) -> Write {
         let seen = self.model.store.object(row).ok().flatten().filter(|_| self.one_in(2));
         let value = vec![b'v'; usize::try_from(self.draw() % 600).unwrap()];
@@ -205,7 +205,7 @@ impl Script {
         }
     }
 
-    /// A record as another node may have it.
+    /// A record that a peer might hold.
     pub(super) fn foreign(&mut self, row: &Row) -> Arc<Record> {
         let held = self.model.store.object(row).ok().flatten().filter(|_| self.one_in(2));
         let mut record = Arc::unwrap_or_clone(held.unwrap_or_default());
@@ -215,7 +215,7 @@ impl Script {
         Arc::new(record)
     }
 
-    /// A reaping of what can be reaped of a row, or of what cannot any more.
+    /// A purge of a row's garbage, which may be stale.
     fn reap(&mut self, row: &Row) -> Option<OpKind> {
         let object = self.model.store.object(row).ok().flatten()?;
         let what = match object.garbage() {
@@ -243,7 +243,7 @@ impl Script {
     }
 }
 
-/// Any arc of interest: a partition's, or the whole ring.
+/// The token range of one partition or of the whole ring.
 pub(super) fn any_arc(script: &mut Script) -> TokenRange {
     if script.one_in(3) {
         return TokenRange { first: Token(0), last: Token(u128::MAX) };

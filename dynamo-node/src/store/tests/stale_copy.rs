@@ -28,7 +28,7 @@ const RETURNED: PartitionId = PartitionId(3);
 const ABSENT: NodeId = NodeId(7);
 const AT: Timestamp = Timestamp(1_000);
 
-/// Some rows of the partition, or of all others, in the order of the ring.
+/// Rows inside or outside the partition, in ring order.
 fn rows(count: usize, returned: bool) -> Vec<Row> {
     let rows = (0..).map(|n: u32| row(&format!("key {n}")));
     let mut rows: Vec<Row> = rows.filter(|row| (arc_of(row).0 == RETURNED) == returned).take(count).collect();
@@ -91,8 +91,8 @@ fn quarantine_step(fixture: &mut Fixture, rows_max: usize) -> QuarantineProgress
     }
 }
 
-/// A store at epoch 1 with twenty objects, two whole hints and a mark in the partition, and some rows
-/// elsewhere; copied; gone on with to epoch 3.
+/// Creates a store at epoch 1 with twenty objects, two full hints and a mark in the partition, plus rows
+/// elsewhere. Copies it, then advances the original to epoch 3.
 fn copied(dir: &Path, copy: &Path) {
     let mut fixture = open(dir, unlimited()).unwrap();
     let (mine, others) = (rows(21, true), rows(9, false));
@@ -145,12 +145,12 @@ fn a_stale_store_refuses_writes_and_is_quarantined_in_steps() {
     assert_eq!(epoch(&mut fixture), 1, "as long as anything is left");
     assert_eq!(fixture.run(merge(&mine[19], 3, 3)).1, Err(behind));
     fixture.check_derived();
-    // The rest, and the two whole hints: one of a row that was quarantined already.
+    // The remaining objects and both full hints, one of which is for an already quarantined row.
     assert_eq!(quarantine_step(&mut fixture, 12), QuarantineProgress { records: 10, more: false });
     check_set_aside(&mut fixture, &before.objects.into_keys().collect::<Vec<_>>());
 }
 
-/// Everything of the partition is quarantined, nothing else, and the partition goes on at epoch 3.
+/// Checks that exactly the partition's rows are quarantined, and that it is at epoch 3.
 fn check_set_aside(fixture: &mut Fixture, held: &[Row]) {
     fixture.check_derived();
     let mine = rows(21, true);
@@ -185,7 +185,7 @@ fn quarantine_resumes_after_a_crash() {
     let watermark = fs::read(copy.path().join("WITNESS")).unwrap();
     assert_eq!(quarantine_step(&mut fixture, 7), QuarantineProgress { records: 7, more: true });
     fixture.store.close();
-    // The power went while the second step was being written.
+    // Simulate a power failure while the second step is written.
     let path = journal(copy.path());
     let end = *ends(&fs::read(&path).unwrap()).last().unwrap();
     fs::File::options().write(true).open(&path).unwrap().write_all_at(&[0; 5], end as u64 - 5).unwrap();
@@ -196,7 +196,7 @@ fn quarantine_resumes_after_a_crash() {
     assert_eq!(fixture.rows(), after_one);
     assert_eq!((epoch(&mut fixture), fixture.store.status().quarantined), (1, 7));
     fixture.check_derived();
-    // The third is under way when the store is closed.
+    // Close the store while the third step is in flight.
     fixture.submit(quarantine(7));
     fixture.store.close();
     let mut fixture = open(copy.path(), unlimited()).unwrap();

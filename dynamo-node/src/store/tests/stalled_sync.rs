@@ -9,7 +9,7 @@ use super::failed_sync::pass_on_own_disk;
 use super::script::Script;
 use super::{Fixture, await_condition, fresh_dir, open, unlimited};
 
-/// Submits so many writes of clients at once.
+/// Submits a batch of client writes.
 fn submit(fixture: &mut Fixture, script: &mut Script, count: usize) -> Vec<Ticket> {
     let ops =
         std::iter::repeat_with(|| script.op()).filter(|op| matches!(op.kind, OpKind::Coordinate { .. }));
@@ -20,7 +20,7 @@ fn submit(fixture: &mut Fixture, script: &mut Script, count: usize) -> Vec<Ticke
     tickets
 }
 
-/// Waits until they are applied or refused, and says which are applied.
+/// Waits until the writes are applied or rejected, and returns the applied ones.
 fn applied(fixture: &mut Fixture, mut tickets: Vec<Ticket>) -> Vec<Ticket> {
     tickets.retain(|&ticket| fixture.outcome(ticket).is_ok());
     tickets
@@ -31,7 +31,7 @@ fn applied(fixture: &mut Fixture, mut tickets: Vec<Ticket>) -> Vec<Ticket> {
 fn child() {
     let (dir, stall) = (fresh_dir(), std::env::var("STALL").unwrap());
     let (mut fixture, mut script) = (open(dir.path(), unlimited()).unwrap(), Script::new(1));
-    // After many writes the writer expects to be back soon, after one it does not.
+    // The writer expects a quick group commit after many writes, but not after one.
     for before in [20, 1].repeat(3) {
         let tickets = submit(&mut fixture, &mut script, before);
         applied(&mut fixture, tickets).into_iter().for_each(|ticket| _ = fixture.synced(ticket));

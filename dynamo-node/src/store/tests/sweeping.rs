@@ -34,14 +34,14 @@ fn partition_of(row: &Row) -> PartitionId {
     Partitions::new(8).unwrap().of(row.token())
 }
 
-/// A step of giving the partition up.
+/// A sweep step for the partition.
 fn step(after: Option<Row>, rows_max: usize) -> Sweep {
     let partitions = Partitions::new(8).unwrap();
     let arc = TokenRange { first: partitions.first_token(GIVEN_UP), last: partitions.last_token(GIVEN_UP) };
     Sweep { partition: GIVEN_UP, arc, after, rows_max }
 }
 
-/// Some rows of the partition, or of all others, in the order of the ring.
+/// Rows inside or outside the partition, in ring order.
 fn rows(count: usize, given_up: bool) -> Vec<Row> {
     let rows = (0..).map(|n: u32| row(&format!("key {n}")));
     let mut rows: Vec<Row> =
@@ -50,7 +50,7 @@ fn rows(count: usize, given_up: bool) -> Vec<Row> {
     rows
 }
 
-/// So many rows of the partition that share one Merkle leaf, in order.
+/// Rows of the partition that share one Merkle leaf, in order.
 fn rows_of_a_leaf(count: usize) -> Vec<Row> {
     let mut by_leaf: BTreeMap<u32, Vec<Row>> = BTreeMap::new();
     for row in (0..).map(|n: u32| row(&format!("key {n}"))).filter(|row| partition_of(row) == GIVEN_UP) {
@@ -78,7 +78,7 @@ pub(super) fn write(request: u128, value: Vec<u8>) -> Write {
     }
 }
 
-/// What another node has written; with siblings, if several did.
+/// A peer's record, with one sibling per request.
 fn record(requests: u128) -> Arc<Record> {
     let mut record = Record::default();
     let mut minter = Minter::new(Actor(1));
@@ -97,7 +97,7 @@ fn merge(fixture: &mut Fixture, row: &Row, requests: u128) {
     fixture.run_through(op(row, OpKind::Merge { record: record(requests), stamped: 0 }));
 }
 
-/// Removes everything, a few rows at a time; says how many rows went with each step.
+/// Sweeps the whole partition, and returns the number of rows deleted in each step.
 fn sweep_all(fixture: &mut Fixture, rows_max: usize) -> Vec<u64> {
     let (mut after, mut rows) = (None, Vec::new());
     loop {
@@ -128,7 +128,7 @@ fn a_sweep_removes_objects_and_marks_but_no_neighbours_or_full_hints() {
             fixture.run_through(op(row, OpKind::Keep { owner, body: HintBody::Mark, stamped: 0 }));
         }
     }
-    // A whole hint in the partition, and a mark of what is not there.
+    // Add a full hint in the partition, and a mark without an object.
     let (whole, nothing) = (&given_up[4], &rows(21, true)[20]);
     let full = HintBody::Full(record(3));
     fixture.run_through(op(whole, OpKind::Keep { owner: ABSENT[0], body: full.clone(), stamped: 0 }));
@@ -176,7 +176,7 @@ fn an_interrupted_sweep_restarts() {
     let mut fixture = open(dir.path(), unlimited()).unwrap();
     rows(20, true).iter().for_each(|row| merge(&mut fixture, row, 1));
     let swept = fixture.sweep(step(None, 6)).unwrap();
-    // The second step is under way when the store closes; it is done as a whole, or not at all.
+    // The store closes while the second step is in flight. The step is atomic.
     fixture.submit(StoreOp::Sweep(step(swept.next, 6)));
     fixture.store.close();
     let mut fixture = open(dir.path(), unlimited()).unwrap();
@@ -191,7 +191,7 @@ fn an_interrupted_sweep_restarts() {
 fn what_is_written_behind_a_sweep_is_not_left_behind() {
     let dir = fresh_dir();
     let mut fixture = open(dir.path(), unlimited()).unwrap();
-    // All in one leaf, which must not be taken for empty when its end is reached.
+    // All rows are in one leaf, which must not be zeroed when the sweep reaches its end.
     let given_up = rows_of_a_leaf(3);
     given_up.iter().for_each(|row| merge(&mut fixture, row, 1));
     let swept = fixture.sweep(step(None, 2)).unwrap();
@@ -263,7 +263,7 @@ fn below_the_low_water_mark_a_sweep_goes_on() {
     assert_eq!(sweep_all(&mut fixture, 7), [1]);
 }
 
-/// What all tables take on the disk, in bytes, by their files.
+/// The total size of the table files.
 pub(super) fn table_bytes(dir: &Path) -> u64 {
     let mut bytes = 0;
     for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
@@ -271,14 +271,14 @@ pub(super) fn table_bytes(dir: &Path) -> u64 {
         if path.is_dir() {
             bytes += table_bytes(&path);
         } else if path.extension().is_none_or(|extension| extension != "jnl") {
-            // It may be gone by now.
+            // The file may have been deleted meanwhile.
             bytes += fs::metadata(&path).map_or(0, |file| file.len());
         }
     }
     bytes
 }
 
-/// Values that do not compress, so that tables are as long as what is in them.
+/// Writes incompressible values, so that table sizes reflect their contents.
 pub(super) fn fill(fixture: &mut Fixture, rows: &[Row]) {
     const VALUE_BYTES: usize = 8 * 1024;
     let mut noise = Script::new(41);
@@ -342,7 +342,7 @@ fn throttling_defers_the_flush_after_a_sweep() {
     fill(&mut fixture, &rows(200, true));
     sweep_all(&mut fixture, 500);
     let state = &fixture.store.state;
-    // The maintenance thread looks at the disk each time that it has thought of sealing.
+    // The maintenance thread checks the disk after each decision whether to seal.
     for _ in 0..3 {
         state.counters.disk_free_bytes.store(u64::MAX, Relaxed);
         await_condition("a look at the disk", || state.counters.disk_free_bytes.load(Relaxed) < u64::MAX);

@@ -77,11 +77,11 @@ fn an_operation_that_changes_nothing_is_synced_too() {
     op.durability = Durability::Buffered;
     fixture.run_through(op.clone());
     assert!(fixture.store.state.engine.check().is_ok());
-    // The same record again: nothing changes, but what is there was only buffered until now.
+    // Merging the same record changes nothing, but the stored copy is only buffered so far.
     op.durability = Durability::Synced;
     let (ticket, _) = fixture.run(op.clone());
     assert_eq!(fixture.synced(ticket), Durability::Synced);
-    // Now that everything is on the disk, a buffered one gets more than it asked for.
+    // Everything is synced now, so a buffered write reports a higher durability than it requested.
     op.durability = Durability::Buffered;
     let (ticket, _) = fixture.run(op);
     assert_eq!(fixture.synced(ticket), Durability::Synced);

@@ -1,4 +1,4 @@
-//! The thread that answers questions about space, and recounts partitions whose counters are in doubt.
+//! The thread that answers usage queries, and recounts partitions whose counters may be wrong.
 
 mod scan;
 mod snapshot;

@@ -233,7 +233,8 @@ impl Writer {
         }
     }
 
-    /// A sync covers all that was committed before, so that a buffered write may get more than it asked for.
+    /// A sync covers all earlier commits, so a buffered write may report a higher durability than it
+    /// requested.
     fn acknowledge(&self, waiting: &[(Ticket, Durability)]) {
         let unsynced = self.unsynced_since.is_some();
         let reached = if unsynced { Durability::Buffered } else { Durability::Synced };

@@ -13,15 +13,14 @@ use crate::row::Row;
 use crate::store::{NextPage, OpKind, PageRead, Query, RecordPage};
 use crate::view::View;
 
-/// The most bytes in a page, unless a single record has more.
+/// The maximum page size, unless a single record is larger.
 const PAGE_BYTES: usize = 1 << 20;
 
-/// How far one page is.
 #[derive(Debug)]
 pub(super) enum PageState {
-    /// Our own rows are being listed.
+    /// Listing the local rows.
     Listing,
-    /// It waits for memory, and for the transfer limit.
+    /// Waiting for memory and for the transfer limit.
     Held {
         known: Vec<(Row, RecordHash)>,
         until: Option<Row>,
@@ -34,12 +33,12 @@ pub(super) enum PageState {
 }
 
 impl Exchange {
-    /// The memory that is set aside for its records once they are requested.
+    /// The memory reserved for this exchange's records once they are requested.
     pub(in crate::anti_entropy) fn page_bytes(&self) -> usize {
         match self.stage {
             ExchangeState::Page { state: PageState::Listing, .. } => 0,
             ExchangeState::Page { bytes, .. } => bytes,
-            // A fetch has no exact bound. This keeps it to four at once.
+            // A fetch has no exact size bound. This estimate allows four concurrent fetches.
             ExchangeState::Held { .. } | ExchangeState::Records { .. } if self.purpose.is_transfer() => {
                 2 * PAGE_BYTES
             }
@@ -47,7 +46,7 @@ impl Exchange {
         }
     }
 
-    /// How much longer than usual its page may take.
+    /// The extra timeout for an oversized page.
     pub(super) fn oversize_ms(&self) -> u64 {
         let ExchangeState::Page { bytes, .. } = self.stage else { return 0 };
         transfer_ms((bytes - PAGE_BYTES) as u64)
@@ -68,7 +67,7 @@ impl Exchange {
         self.stage = ExchangeState::Page { state, bytes: bytes_min.max(PAGE_BYTES) };
     }
 
-    /// Requests the page that is held.
+    /// Sends the page request that was held back.
     pub(super) fn request_page(&mut self, cx: &mut Context<'_>) {
         let ExchangeState::Page { state, bytes } = &mut self.stage else { return };
         let (PageState::Held { known, until }, Some(&partition)) = (&mut *state, self.differing.front())
@@ -87,7 +86,7 @@ impl Exchange {
         self.say(cx, |op| Compare::Stream(Box::new(StreamRequest { op, partition, read })));
     }
 
-    /// Gives a page's records to the store all at once, so that they share a sync.
+    /// Submits all records of a page together, so that they share a sync.
     pub(super) fn merge_page(
         &mut self,
         cx: &mut Context<'_>,
@@ -96,11 +95,11 @@ impl Exchange {
     ) -> Vec<Compared> {
         self.is_peer_intact &= !reply.lacks_data;
         if reply.lacks_data && !self.is_rebuilding(view) {
-            // Absence there is no evidence (rule P7). It is asked again after the timeout.
+            // A record's absence on this peer proves nothing (rule P7). Retry after the timeout.
             return Vec::new();
         }
         let RecordPage { mut records, corrupt, stamped, next } = reply.page;
-        // A partition that was given up meanwhile must not come back.
+        // Do not recreate a partition that this node has since dropped.
         let partition = self.differing.front().copied();
         let partition = partition.filter(|&partition| view.state().placed(partition).is_holder(cx.me.node));
         let is_wanted = |row: &Row| Some(view.partition_of(row)) == partition && !view.is_retired(row);
@@ -120,7 +119,7 @@ impl Exchange {
         Vec::new()
     }
 
-    /// Goes on with the next page, or on the way down.
+    /// Starts the next page, or resumes the descent.
     pub(super) fn page_synced(
         &mut self,
         cx: &mut Context<'_>,

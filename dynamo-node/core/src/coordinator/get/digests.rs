@@ -15,7 +15,7 @@ use crate::view::View;
 
 #[derive(Debug, Default)]
 pub(super) struct Digests {
-    /// The source, and when it is late. `None`: everybody is asked for the value.
+    /// The source and its deadline. `None`: every replica is asked for the value.
     source: Option<(NodeId, Instant)>,
     unmatched: Vec<Digest>,
 }
@@ -31,7 +31,7 @@ struct Digest {
 }
 
 impl Digests {
-    /// Its sender is still awaited.
+    /// Stores a digest. Its sender stays pending in the tally.
     pub(super) fn add(&mut self, from: NodeId, hash: RecordHash, standing: Standing, stamped: u64) {
         if self.unmatched.iter().all(|digest| digest.from != from) {
             self.unmatched.push(Digest { from, hash, standing, stamped, is_fetched: false });

@@ -15,7 +15,7 @@ use crate::time::Instant;
 use crate::view::View;
 
 impl Get {
-    /// It is done as soon as its quorum is reached or lost.
+    /// Starts a read that ends as soon as its quorum is reached or lost.
     pub(in crate::coordinator) fn for_update(
         cx: &mut Context<'_>,
         view: View<'_>,
@@ -30,12 +30,11 @@ impl Get {
         (get, step)
     }
 
-    /// What was traced since the last call.
     pub(in crate::coordinator) fn take_events(&mut self) -> Vec<TraceEvent> {
         self.log.take_events()
     }
 
-    /// The merge of the responses, and why they are no quorum.
+    /// The merged responses, and the failure if there was no quorum.
     pub(in crate::coordinator) fn into_read(self) -> (Option<Read>, Option<Failure>) {
         let (needed, reached, uncompared) = (self.tally.needed(), self.tally.reached(), self.uncompared);
         let failure = Failure::QuorumNotMet { needed, reached, uncompared };

@@ -15,13 +15,14 @@ use crate::store::OpKind;
 use crate::view::View;
 
 impl Get {
-    /// Whether the merge lacks nothing acknowledged: of any W owners that hold a write, the one that cannot read its own
-    /// left out, at least one is among N-W+1 others.
+    /// Whether the merge contains every acknowledged write. Any N-W+1 intact owners other than the corrupt
+    /// one include one of the W that stored it.
     fn lacks_nothing(&self, view: View<'_>) -> bool {
         self.witnesses.len() > self.owners_without_a_write(view)
     }
 
-    /// The same where a record is damaged that was kept for an owner: that may be one of those that have answered, and counts for nothing.
+    /// Like [`Self::lacks_nothing`], for a corrupt hint. Its recipient may be among the owners read, so one
+    /// more is needed.
     fn lacks_nothing_kept(&self, view: View<'_>) -> bool {
         self.witnesses.len() > self.owners_without_a_write(view) + 1
     }
@@ -41,7 +42,7 @@ impl Get {
             && (merged.votes.is_none() || self.witnesses.len() >= needed)
     }
 
-    /// Acknowledged writes have reached the cluster's W, or the bucket's if that is less.
+    /// N-W: how many owners may lack an acknowledged write. W is the lower of the cluster's and the bucket's.
     fn owners_without_a_write(&self, view: View<'_>) -> usize {
         let (state, owners) = (view.state(), &self.list.readers);
         let quorum = state.quorum_of(owners);
@@ -54,16 +55,16 @@ impl Get {
         if self.is_for_repair || !view.members.is_far(owner) {
             return false;
         }
-        // The write may have come from any site, and the response took its time too.
+        // Allow for the write to come from any site, and for the response to travel here.
         let window_ms = cx.config.hedge_after_ms + 2 * cx.farthest_ms + view.members.round_trip_ms(owner);
         merged.clock.entries().any(|(_, written)| written.0.abs_diff(cx.cluster_time.0) < window_ms)
     }
 
-    /// Dynamo §5, read repair: owners that answered with less are sent the merge of everything that was answered.
+    /// Sends the merged record to the owners whose responses were stale (Dynamo §5).
     pub(super) fn repair(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         let Some(merged) = self.merged.take().filter(|merged| !merged.is_empty()) else { return };
         let stamped = self.stamped.unwrap_or_default();
-        // Where all agree, the merge is what each of them holds.
+        // If all replicas agree, the merge has the same hash.
         let first = self.answers.values().next().copied().flatten();
         let agreed = first.filter(|_| self.answers.values().all(|answer| *answer == first));
         let newest = agreed.or_else(|| Some(merged.hash()));
@@ -72,8 +73,8 @@ impl Get {
             let is_stale = self.answers.get(&owner).is_some_and(|answer| *answer != newest)
                 && !self.may_be_in_flight(cx, view, &merged, owner);
             let refills = self.unreadable.contains(&owner) && self.lacks_nothing(view);
-            // The partition may have been given up here while the last answers were awaited: what is taken in now would lie about for
-            // good, and come back with the partition.
+            // This node may have dropped the partition during the read. A record stored now would never be
+            // cleaned up, and would reappear if the partition returned.
             let is_given_up = owner == me && !view.is_holder(&self.row, me);
             if is_given_up || !(is_stale || refills) {
                 continue;

@@ -1,4 +1,4 @@
-//! Hedge targets (*spares*): the replicas that a lean get queries only if needed. The quorum is still R.
+//! Hedge targets: the replicas that a hedged read queries only if needed. The quorum is still R.
 
 use std::cmp::Reverse;
 
@@ -11,11 +11,12 @@ use crate::ids::OpId;
 use crate::view::View;
 
 impl Get {
-    /// Keeps all but the nearest and quickest back, if this is an ordinary get of owners that are all asked. Nobody else has been asked yet.
+    /// Holds back all but the nearest and fastest replicas. Applies only to an ordinary get that targets all
+    /// owners and has not yet sent its reads.
     pub(in crate::coordinator) fn leave_spares(&mut self, view: View<'_>, lean: &Lean) {
         let are_owners = self.others.iter().all(|target| target.stands_in_for.is_none());
         let is_whole = are_owners && self.others.len() + 1 == self.list.readers.len();
-        // One at least, so that a stale copy here is still noticed.
+        // Query at least one, so that a stale local copy is still detected.
         let asked = usize::from(self.tally.needed()).saturating_sub(1).max(1);
         let is_ordinary = self.hedge_at.is_some() && !self.is_for_repair && !self.log.is_kept();
         if is_whole && is_ordinary && asked < self.others.len() {
@@ -28,12 +29,12 @@ impl Get {
         }
     }
 
-    /// Who has just shown to be quicker than others.
+    /// Takes the replica that has just responded faster than the rest.
     pub(in crate::coordinator) fn take_quick(&mut self) -> Option<NodeId> {
         self.quick.take()
     }
 
-    /// Asks the spares if they are needed, and awaits them no more once it is clear that they are not.
+    /// Queries the hedge targets if they are needed, or removes them from the tally once they cannot be.
     pub(super) fn consider_spares(&mut self, cx: &mut Context<'_>, view: View<'_>, op: OpId) {
         if self.spares.is_empty() {
             return;
@@ -47,7 +48,7 @@ impl Get {
         if !all_count || !agree || is_late || !self.misplaced.is_empty() {
             let spares = std::mem::take(&mut self.spares);
             self.others.extend_from_slice(&spares);
-            // If not, the others are still to be asked, and the spares with them.
+            // Otherwise the first reads are still to be sent, and will include these targets.
             if self.hedge_at.is_none() {
                 self.read_at(cx, view, op, |node| spares.iter().any(|spare| spare.node == node));
             }

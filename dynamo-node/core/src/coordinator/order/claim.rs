@@ -19,7 +19,7 @@ use crate::view::View;
 #[derive(Debug)]
 pub(super) struct Grants {
     partition: PartitionId,
-    /// Until when each is valid. Only those that were assumed after a timeout expire.
+    /// The expiry of each received grant. Only those assumed after a timeout expire.
     received: BTreeMap<NodeId, Instant>,
     /// The tickets of other nodes' unanswered claims.
     deferred: BTreeMap<NodeId, u64>,
@@ -84,7 +84,7 @@ impl Grants {
         self.deferred.iter().any(|(&node, &ticket)| precedes((ticket, node), self.own, me))
     }
 
-    /// Grants those claims. No write may be running.
+    /// Grants the claims that precede this node's own. No write may be running.
     pub(super) fn grant(&mut self, cx: &mut Context<'_>, view: View<'_>) {
         let (own, me, token) = (self.own, cx.me.node, view.arc(self.partition).first);
         for (node, ticket) in self.deferred.extract_if(.., |&node, ticket| precedes((*ticket, node), own, me))
@@ -117,7 +117,8 @@ impl Grants {
         false
     }
 
-    /// Former owners and fallbacks coordinate too, so all members of this site are asked.
+    /// The members whose grant is missing. Former owners and fallbacks coordinate too, so all members of this
+    /// site count.
     fn missing(&self, cx: &Context<'_>, view: View<'_>) -> impl Iterator<Item = NodeId> {
         view.state().members.keys().copied().filter(move |&node| {
             node != cx.me.node

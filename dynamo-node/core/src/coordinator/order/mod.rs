@@ -286,7 +286,7 @@ impl Coordinator {
         self.hand_over_all(cx, view);
         let mut overdue = Vec::new();
         for (row, key) in self.order.keys.iter_mut().filter(|(_, key)| key.needs_polling()) {
-            // A script's read and its commit take up to so many round trips between sites.
+            // A script's read and commit take up to four round trips between sites.
             key.expire(now, cx.config, 4 * cx.farthest_ms);
             let wait_ms = if has_majority(cx, view, row) { cx.config.retry_after_ms } else { 0 };
             let is_overdue = |queued: &Queued| {

@@ -63,7 +63,7 @@ impl Coordinator {
         }
     }
 
-    /// A put that had its key's turn is answered.
+    /// Ends a put's turn after its response, unless a second round will follow.
     pub(in crate::coordinator) fn put_ended(
         &mut self,
         cx: &mut Context<'_>,

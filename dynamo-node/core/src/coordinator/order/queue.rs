@@ -70,12 +70,12 @@ impl KeyQueue {
             && (kind == Kind::Update || !has_updates)
     }
 
-    /// Returns whether this put awaited its second round.
+    /// Stops waiting for a put's second round. Returns whether it was awaited.
     pub(super) fn complete(&mut self, put: RequestId) -> bool {
         self.outranked.extract_if(.., |(id, _)| *id == put).count() > 0
     }
 
-    /// Takes the turn from senders that have not come back.
+    /// Revokes the turns of second rounds and script commits that have timed out.
     pub(super) fn expire(&mut self, now: Instant, config: &Config, allowance_ms: u64) {
         let is_over = |since| now.since_ms(since) >= config.suspect_after_ms + allowance_ms;
         self.outranked.retain(|&(_, since)| !is_over(since));
@@ -85,7 +85,7 @@ impl KeyQueue {
             .take_if(|(_, since)| is_over(*since) || delays.is_some_and(|next| is_over(next.since)));
     }
 
-    /// Removes some of the waiting requests.
+    /// Removes and returns the matching requests.
     pub(super) fn take(&mut self, is_taken: impl Fn(&Queued) -> bool) -> VecDeque<Queued> {
         let taken;
         (taken, self.waiting) = self.waiting.drain(..).partition(is_taken);

@@ -17,7 +17,7 @@ use crate::time::Instant;
 use crate::view::View;
 
 impl Put {
-    /// Gives the batch to the store. A failure means that nothing was written.
+    /// Submits the batch to the store. On failure, nothing was written.
     pub(in crate::coordinator) fn for_update(
         cx: &mut Context<'_>,
         view: View<'_>,
@@ -40,7 +40,6 @@ impl Put {
         Ok((put, step))
     }
 
-    /// What was traced since the last call.
     pub(in crate::coordinator) fn take_events(&mut self) -> Vec<TraceEvent> {
         self.log.take_events()
     }

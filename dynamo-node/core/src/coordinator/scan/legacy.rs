@@ -26,7 +26,7 @@ pub(super) fn is_needed(cx: &Context<'_>, view: View<'_>, node: NodeId) -> bool 
     node != cx.me.node && theirs.min(cx.me.program.speaks).max(view.state().protocol) < Protocol::numbered(3)
 }
 
-/// Whether any member is like that.
+/// Whether any member needs a legacy scan.
 pub(super) fn is_any_needed(cx: &Context<'_>, view: View<'_>) -> bool {
     view.state().members.keys().any(|&node| is_needed(cx, view, node))
 }
@@ -49,7 +49,7 @@ pub(super) struct LegacyRead {
     partition_end: Token,
 }
 
-/// What a page amounts to.
+/// The result of handling one page.
 pub(super) enum Heard {
     Reply(Reply),
     /// It ends before the first token, so the next one is needed.

@@ -1,4 +1,4 @@
-//! Merges the answers for one partition: whose answers count, and what each row comes to.
+//! Merges the scan responses for one partition, and decides which of them count.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use crate::time::Timestamp;
 /// The hints that members reported, each member's in token order.
 pub(super) type Hints = Vec<(NodeId, Vec<ScanEntry>)>;
 
-/// What the answers say about one row.
+/// The merged responses for one row.
 #[derive(Debug, Default)]
 pub(super) struct Versions {
     record: Option<Arc<Record>>,
@@ -68,7 +68,7 @@ pub(super) struct Merged<'a> {
     pub(super) counted: Vec<NodeId>,
     /// How many of them sent no versions.
     unversioned: usize,
-    /// How many owners answered and do not count.
+    /// How many owners responded but do not count.
     pub(super) uncompared: u8,
 }
 
@@ -91,7 +91,7 @@ impl<'a> Merged<'a> {
         let newest = stamps.chain(hinted().filter_map(|(_, entry)| entry.hint_stamped)).max().unwrap_or(0);
         // Rule P9: a store that is further behind was restored from a copy, and may hold keys that were deleted since.
         let is_current = |stamped: u64| stamped >= newest.saturating_sub(1);
-        // A comparison could bring an owner nothing that is not in the merge already.
+        // In this case, catching up would add nothing that is not already in the merge.
         let has_everything = has_all_hints
             && owners.iter().all(|node| status_of(node).is_some_and(|status| is_current(status.stamped)));
 
@@ -134,7 +134,8 @@ impl<'a> Merged<'a> {
         (agree && self.rows.is_empty()).then(|| Digest::new(partition, root, reap_epoch))
     }
 
-    /// Whether a row has a live value, by `needed` owners. The error names a node whose corrupt copy leaves that open.
+    /// Whether a row has a live value according to `needed` owners. If a corrupt copy prevents a decision,
+    /// the error is its node.
     pub(super) fn is_live(
         &self,
         versions: &Versions,

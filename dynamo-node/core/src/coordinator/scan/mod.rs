@@ -34,31 +34,32 @@ use round::{Reply, Round};
 const WINDOW_FIRST: usize = 4;
 const WINDOW_GROWTH: usize = 32;
 
-/// Where members are far, the first round has so many partitions for each key of the page. Listing them costs less than another round.
+/// With far members, the first round covers this many partitions per requested key. Listing them costs less
+/// than another round.
 const FAR_WINDOW_PER_KEY: usize = 4;
 
-/// Timers allow for so many round trips to a far member: a long batch may not fit its congestion window.
+/// Timeouts allow this many round trips to a far member, since a long batch may exceed the congestion window.
 const ROUND_TRIPS: u64 = 3;
 
-/// How long a round waits for a near member that is up and that it can do without.
+/// How long a round waits for a near member that is up but not required.
 const STRAGGLER_MS: u64 = 100;
 
 /// The same for digests. They need every member, and without them a backup reads the partitions in full.
 const DIGEST_STRAGGLER_MS: u64 = 400;
 
-/// A page that has made progress ends after so long, before its client tries another node.
+/// A page that has made progress ends after this long, before its client tries another node.
 const PAGE_MS: u64 = 500;
 
-/// The pause before asking again when a member has another placement.
+/// The retry delay after a placement mismatch.
 const MISPLACED_AGAIN_MS: u64 = 25;
 
-/// One page under way.
+/// The state of one page request.
 #[derive(Debug)]
 pub(super) struct Scan {
     caller: Caller,
     page: Page,
     round: Round,
-    /// The distinct ones of its buckets.
+    /// The distinct quorum settings of the scanned buckets.
     quorums: Vec<Quorums>,
     /// A forwarded `Keys` reads only this node's store. It may come from another scan, which must not start a third.
     is_local: bool,
@@ -68,7 +69,7 @@ pub(super) struct Scan {
     hints: Hints,
     /// The last token that `hints` covers; `None` before they are read.
     hints_until: Option<Token>,
-    /// The members that a round has done without.
+    /// The members that some round has skipped.
     unheard: BTreeSet<NodeId>,
     reader: Reader,
     began: Instant,
@@ -122,17 +123,16 @@ impl Scan {
             deadline: *deadline,
         });
         scan.begin_round(cx, view, op);
-        // This cannot start another round, and so change the operation's id: nobody has answered yet.
+        // There are no responses yet, so this cannot start another round and change the operation's id.
         let step = scan.advance(cx, view);
         Ok((scan, step))
     }
 
-    /// Who waits for the page.
     pub(super) fn caller(&self) -> Caller {
         self.caller
     }
 
-    /// Handles an event. Returns the id under which the scan goes on.
+    /// Handles an event, and returns the scan's current operation id.
     pub(super) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, event: Event) -> (OpId, Step) {
         let now = cx.now.monotonic;
         match event {
@@ -233,7 +233,7 @@ impl Scan {
             self.unheard.extend(self.round.awaited());
             self.next_round(cx, view);
         }
-        // No event says that a member has become suspect, so the scan looks again from time to time.
+        // Poll, because no event reports that a member has become suspect.
         let pause_ms = if self.silent(view).next().is_some() { STRAGGLER_MS } else { 1 };
         Step::Wait(self.deadline.min(self.resend_at).min(now.plus_ms(pause_ms)))
     }
@@ -256,7 +256,7 @@ impl Scan {
         self.silent(view).all(|node| is_spare && (is_late || !is_new(&node) || !view.members.is_up(node)))
     }
 
-    /// So many members may stay unheard without hiding an acknowledged write.
+    /// How many members can be skipped without missing an acknowledged write.
     fn spare(&self, view: View<'_>) -> usize {
         if (self.page.rest.r == Some(1) && !self.page.needs_majority) || self.page.form.is_legacy() {
             return usize::MAX;
@@ -279,7 +279,7 @@ impl Scan {
         }
     }
 
-    /// Adds to the page what the round covers. An error says in which partition that stopped, and why.
+    /// Adds the round's results to the page. An error names the partition at which it stopped.
     fn take_objects(&mut self, cx: &Context<'_>, view: View<'_>) -> Result<(), (PartitionId, Failure)> {
         let until = self.round.covered().last;
         let has_all_hints = self.unheard.is_empty() && !legacy::is_any_needed(cx, view);
@@ -307,7 +307,8 @@ impl Scan {
                 let verdict = merged.is_live(versions, needed, self.reader.wall);
                 let is_live = match verdict {
                     Ok(is_live) => is_live,
-                    // No other owner can repair it. The rest stays within reach, and reading this key reports the corruption.
+                    // No other owner can repair the row. List it so that the scan can continue; reading the
+                    // key reports the corruption.
                     Err(_) if owners.len() == 1 => true,
                     Err(_) if needed == 1 && cx.config.flaws.lists_corrupt_rows => true,
                     Err(node) => {
@@ -352,7 +353,7 @@ impl Scan {
         if self.page.needs_majority { quorum.r().max(quorum.n() / 2 + 1) } else { quorum.r() }
     }
 
-    /// How many owners a partition's listing rests on, if enough have answered.
+    /// The number of owners required for a partition. Fails if too few have responded.
     fn quorum(
         &self,
         view: View<'_>,
@@ -366,7 +367,7 @@ impl Scan {
             return Ok(usize::from(needed));
         }
         if self.page.form.is_legacy() {
-            // Clients before protocol 3 cannot ask for R=1, and rely on a compared owner listing alone.
+            // Clients before protocol 3 cannot ask for R=1, and rely on a caught-up owner listing alone.
             let is_compared = merged.counted.contains(&view.members.me);
             return if is_compared {
                 Ok(1)
@@ -401,7 +402,7 @@ impl Scan {
         }
     }
 
-    /// Answers with what is complete so far, or else with the failure.
+    /// Responds with the partial page, or with the failure if there was no progress.
     fn end(&mut self, cx: &mut Context<'_>, view: View<'_>, failure: Failure) -> Step {
         let result = if self.page.has_progress() { Ok(self.page.take_answer()) } else { Err(failure) };
         self.answer(cx, view, result)

@@ -1,4 +1,4 @@
-//! The page that a scan fills: what was requested, how far it has come, and the form of the answer.
+//! Builds a scan's page: tracks the request and its position, and formats the response.
 
 use std::collections::VecDeque;
 use std::mem::take;
@@ -15,17 +15,18 @@ use crate::message::{ScanDetail, ScanFilter};
 use crate::row::Row;
 use crate::store::TokenRange;
 
-/// A page ends with the key that reaches so many bytes.
+/// A page ends with the key that reaches this size.
 const BYTES_MAX: usize = 1 << 20;
 
 /// A page of records ends with the record that reaches the first size, or with the round that reaches the second.
 const RECORDS_BYTES_MAX: usize = 4 << 20;
 const RECORDS_BYTES_ENOUGH: usize = 256 << 10;
 
-/// About what a sibling or a clock entry adds to a page, apart from its value.
+/// The approximate size of a sibling or clock entry, excluding its value.
 const VERSION_BYTES: usize = 64;
 
-/// The verb that asked. `Keys` and `Listing` come from clients before protocol 3, which resume after a key instead of at a token.
+/// The request type. `Keys` and `Listing` come from clients before protocol 3, which resume after a key
+/// instead of at a token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Form {
     Scan,
@@ -151,7 +152,7 @@ impl Page {
         self.records.push(ScannedRecord::new(row.bucket(), row.key().clone(), got));
     }
 
-    /// Records that the listing is complete up to a token, included.
+    /// Records that the listing is complete up to and including a token.
     pub(super) fn pass(&mut self, token: Token) {
         while self.ahead.front().is_some_and(|&partition| self.range_of(partition).last <= token) {
             self.ahead.pop_front();
@@ -178,7 +179,7 @@ impl Page {
         self.has_progress
     }
 
-    /// The answer to the verb that asked.
+    /// Builds the response for the request type.
     pub(super) fn take_answer(&mut self) -> Answer {
         let keys = |rows: &[Row]| rows.iter().map(|row| row.key().clone()).collect::<Vec<_>>();
         let partition_of = |row: &Row| self.partitions.of(row.token());

@@ -1,4 +1,4 @@
-//! One round trip of a scan: whom it asks for which range, and what they have answered.
+//! One round trip of a scan: its range, its requests and their responses.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,28 +17,28 @@ use crate::store::TokenRange;
 use crate::time::Timestamp;
 use crate::view::View;
 
-/// What a member has answered.
+/// A member's response.
 #[derive(Debug)]
 pub(super) enum Reply {
     Batch(Box<ScanBatch>),
-    /// From a compared owner before protocol 3: its live keys up to a token, without versions.
+    /// From a caught-up owner before protocol 3: its live keys up to a token, without versions.
     Keys {
         rows: Vec<Row>,
         until: Token,
     },
-    /// From an owner before protocol 3 that was not compared yet.
+    /// From an owner before protocol 3 that has not caught up.
     Uncompared,
     Failed(Failure),
 }
 
-/// A request without an answer.
+/// An outstanding request.
 #[derive(Debug)]
 struct Awaited {
     source: ScanSource,
     legacy: Option<LegacyRead>,
 }
 
-/// A round under way. Each has its own operation id, so that late answers to earlier ones are dropped.
+/// Each round has its own operation id, so that late responses to earlier rounds are dropped.
 #[derive(Debug)]
 pub(super) struct Round {
     pub(super) op: OpId,
@@ -53,7 +53,7 @@ pub(super) struct Round {
 }
 
 impl Round {
-    /// A round that asks nobody yet.
+    /// Creates a round without any requests.
     pub(super) fn new(op: OpId, scan: Scan, reads_at: Timestamp) -> Self {
         Self {
             op,
@@ -107,7 +107,7 @@ impl Round {
         self.value_sources.extend(self.awaited.keys());
     }
 
-    /// Sends the request to everybody who has not answered and is not down.
+    /// Sends the request to every member that has not responded and is not down.
     pub(super) fn ask(
         &mut self,
         cx: &mut Context<'_>,
@@ -133,14 +133,14 @@ impl Round {
         }
     }
 
-    /// Takes a member's first answer.
+    /// Records a member's response, ignoring duplicates.
     pub(super) fn hear(&mut self, from: NodeId, reply: Reply) {
         if self.awaited.remove(&from).is_some() {
             self.replies.insert(from, reply);
         }
     }
 
-    /// Takes a page from a member before protocol 3.
+    /// Handles a page from a member before protocol 3.
     pub(super) fn hear_legacy(&mut self, cx: &mut Context<'_>, from: NodeId, response: Response) {
         let Some(read) = self.awaited.get_mut(&from).and_then(|awaited| awaited.legacy.as_mut()) else {
             return;
@@ -157,7 +157,7 @@ impl Round {
         self.awaited.keys().copied()
     }
 
-    /// The round-trip time to the farthest of them that may still answer.
+    /// The round-trip time to the farthest member that may still respond.
     pub(super) fn round_trip_ms(&self, view: View<'_>) -> u64 {
         let silent = self.awaited().filter(|&node| view.members.is_not_down(node));
         silent.map(|node| view.members.round_trip_ms(node)).max().unwrap_or(0)

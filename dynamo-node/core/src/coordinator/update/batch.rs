@@ -28,7 +28,7 @@ pub(super) struct Draft<'a> {
     record: Record,
     history: History,
     stamped: u64,
-    /// Expiry goes by the majority's earliest clock, and TTLs start at its latest, so that no lease ends early.
+    /// Expiry uses the majority's earliest clock, and TTLs start at its latest, so that no lease ends early.
     earliest: Timestamp,
     latest: Timestamp,
     pub(super) is_changed: bool,
@@ -188,7 +188,7 @@ impl<'a> Draft<'a> {
         let is_borrowed = |actor: &Actor| flaws.partition_actor && actor.tag() == Actor::tag_of(cx.me.node);
         let actor =
             self.record.clock.iter().map(|dot| dot.actor).find(is_borrowed).unwrap_or(Actor::CONSENSUS);
-        // Without plain writes the dots order all versions, and no clock has a say.
+        // Without plain writes, dots order all versions and wall clocks play no part.
         let is_linearizable = self.view.state().is_linearizable(self.row.bucket());
         Author {
             dot: self.record.next_dot(actor, self.stamped),

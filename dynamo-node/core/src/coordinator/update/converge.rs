@@ -34,16 +34,16 @@ enum Phase {
 #[derive(Debug)]
 pub(in crate::coordinator) struct Converge {
     row: Row,
-    /// Those of every request in the batch.
+    /// Shared by every request in the batch.
     settings: Settings,
     phase: Phase,
     batch: Vec<Waiter>,
     queue: VecDeque<Waiter>,
     /// Whether the store has applied the batch.
     is_applied: bool,
-    /// When the read or the write wants to be woken.
+    /// The timer of the current read or write.
     wake: Instant,
-    /// No request ends earlier.
+    /// The earliest deadline of any request.
     deadline: Instant,
 }
 
@@ -66,7 +66,7 @@ impl Converge {
         &self.row
     }
 
-    /// The number of its requests.
+    /// The number of batched and queued requests.
     pub(in crate::coordinator) fn waiting(&self) -> usize {
         self.batch.len() + self.queue.len()
     }
@@ -76,7 +76,7 @@ impl Converge {
         self.batch.first().map(|waiter| waiter.stopwatch.began)
     }
 
-    /// Whether it may still leave a hint.
+    /// Whether the round is in its write phase, and so may still store a hint.
     pub(in crate::coordinator) fn is_writing(&self) -> bool {
         matches!(self.phase, Phase::Write(_))
     }
@@ -93,7 +93,8 @@ impl Converge {
         }
     }
 
-    /// Returns the id under which it goes on: each phase has its own, so that late responses do not count.
+    /// Handles an event, and returns the operation's id. Each phase has its own, so that late responses do
+    /// not count.
     pub(in crate::coordinator) fn on(
         &mut self,
         cx: &mut Context<'_>,

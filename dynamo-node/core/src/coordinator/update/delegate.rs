@@ -23,7 +23,7 @@ pub(in crate::coordinator) struct Delegate {
     caller: Caller,
     row: Row,
     request: Request,
-    /// Any live node will do, also one that may not vote.
+    /// If set, any live node can coordinate, even one that may not vote.
     is_convergent: bool,
     untried: VecDeque<NodeId>,
     /// Owners whose response to a probe is awaited.
@@ -59,7 +59,7 @@ impl Delegate {
         }
     }
 
-    /// Its caller, and what to tell it if `failure` ends the operation.
+    /// The caller, and the failure to report if `failure` aborts the operation.
     pub(in crate::coordinator) fn into_caller(self, failure: &Failure) -> (Option<Caller>, Failure) {
         let unknown = self.proposer.map(|_| Failure::OutcomeUnknown { needed: 1, reached: 0 });
         (Some(self.caller), unknown.unwrap_or_else(|| failure.clone()))

@@ -6,10 +6,10 @@ use crate::context::Context;
 use crate::ids::OpId;
 use crate::time::Instant;
 
-/// A request that so many later ones have overtaken is dropped too.
+/// A request overtaken by this many later ones is dropped too.
 const WINDOW: usize = 4_096;
 
-/// For each shard of each sender's incarnation: its latest requests, and when it was last heard.
+/// The recent requests and last activity of each sending shard, by incarnation.
 #[derive(Debug, Default)]
 pub(super) struct Duplicates(BTreeMap<(u64, u64), (BTreeSet<u64>, Instant)>);
 

@@ -46,13 +46,13 @@ use duplicates::Duplicates;
 pub(super) use proposer::Proposer;
 pub(super) use waiter::{Waiter, copies_value};
 
-/// The most requests in one round.
+/// The maximum requests in one round.
 const BATCH_MAX: usize = 128;
 
 /// An owner that responded this recently gets updates without a probe.
 const ALIVE_FOR_MS: u64 = 20;
 
-/// What the rounds of one shard share.
+/// State shared by the rounds of one shard.
 #[derive(Debug, Default)]
 pub(super) struct Updates {
     /// The operation that has a key's turn, and queues its other requests.
@@ -69,14 +69,14 @@ impl Updates {
         self.turns.get(row).copied()
     }
 
-    /// A turn goes on under another id.
+    /// Updates the id of the operation that holds a key's turn.
     pub(super) fn continues(&mut self, row: &Row, op: OpId) {
         if let Some(turn) = self.turns.get_mut(row) {
             *turn = op;
         }
     }
 
-    /// An operation has ended.
+    /// Releases the turn of a finished operation.
     pub(super) fn forget(&mut self, operation: &Operation) {
         match operation {
             Operation::Propose(proposer) => self.turns.remove(proposer.row()),
@@ -183,7 +183,7 @@ impl Coordinator {
         self.happen(cx, view, op, Event::Woken);
     }
 
-    /// An operation is done. If it had a key's turn, that passes to the requests that still wait.
+    /// Passes a finished operation's turn, if it had one, to the queued requests.
     pub(super) fn end_turn(&mut self, cx: &mut Context<'_>, view: View<'_>, entry: Entry) {
         self.updates.forget(&entry.operation);
         let (row, (waiters, write)) = match entry.operation {

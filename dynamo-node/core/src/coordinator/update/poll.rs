@@ -24,11 +24,11 @@ use crate::view::View;
 /// The time for gossip to settle a ring version mismatch.
 const MISPLACED_AGAIN_MS: u64 = 25;
 
-/// How far one acceptor is.
+/// The state of one acceptor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Status {
     Unasked,
-    /// It is asked again at this time.
+    /// The request is resent at this time.
     Asked(Instant),
     Granted,
     Abstains,
@@ -70,7 +70,7 @@ pub(super) struct Poll {
     /// Acceptors that get the commit without its proposal.
     pub(super) have_proposal: Nodes,
     pub(super) found: Findings,
-    /// It needs a majority of each.
+    /// The replica lists, each of which must give a majority.
     lists: SmallVec<[Nodes; 1]>,
     voters: SmallVec<[(NodeId, Status); 4]>,
 }
@@ -117,7 +117,7 @@ impl Poll {
         }
     }
 
-    /// Asks those whose turn has come, and again those that are silent.
+    /// Sends the request to the acceptors that are next in order, and resends it to unresponsive ones.
     pub(super) fn ask(&mut self, cx: &mut Context<'_>, view: View<'_>, batch: &mut [Waiter]) {
         let (me, now, phase) = (cx.me.node, cx.now.monotonic, self.phase());
         let Some(old) = self.lists.first() else { return };
@@ -146,7 +146,7 @@ impl Poll {
         }
     }
 
-    /// When to ask again.
+    /// The next resend time.
     pub(super) fn wake(&self) -> Option<Instant> {
         let again_at =
             |&(_, status): &(NodeId, Status)| if let Status::Asked(at) = status { Some(at) } else { None };
@@ -165,7 +165,7 @@ impl Poll {
         self.set(node, Status::Asked(cx.now.monotonic.plus_ms(MISPLACED_AGAIN_MS)));
     }
 
-    /// The acceptors in some states.
+    /// The acceptors whose status matches.
     pub(super) fn with(&self, is_wanted: impl Fn(Status) -> bool) -> impl Iterator<Item = NodeId> {
         self.voters.iter().filter(move |voter| is_wanted(voter.1)).map(|voter| voter.0)
     }
@@ -185,7 +185,7 @@ impl Poll {
         !self.lists.iter().all(|list| self.is_majority(list, may_grant))
     }
 
-    /// Why it has not been won.
+    /// The failure to report without a majority.
     pub(super) fn failure(&self, view: View<'_>) -> Failure {
         let count = |wanted| u8::try_from(self.with(|status| status == wanted).count()).unwrap_or(u8::MAX);
         let needed = self.lists.iter().map(|list| view.state().factor_of(list)).fold(1, u8::max) / 2 + 1;

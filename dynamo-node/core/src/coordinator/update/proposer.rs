@@ -28,7 +28,7 @@ use crate::view::View;
 const PHASE_US_MIN: u64 = 1_000;
 const PHASE_US_MAX: u64 = 50_000;
 
-/// A request that may have written survives so many rounds without a majority, to learn its outcome.
+/// A request that may have written survives this many rounds without a majority, to learn its outcome.
 const STALLS_MAX: u32 = 4;
 const STALL_US: u64 = 100_000;
 
@@ -54,9 +54,9 @@ pub(in crate::coordinator) struct Proposer {
     /// Decided requests whose responses wait for the next round, or until `held_until`.
     held: Vec<(Waiter, Evaluated)>,
     held_until: Instant,
-    /// No request ends earlier.
+    /// The earliest deadline of any request.
     deadline: Instant,
-    /// Counts phases.
+    /// Numbers the phases, so that late votes are ignored.
     serial: u64,
     /// The highest ballot and purge epoch seen.
     highest: Ballot,
@@ -100,7 +100,7 @@ impl Proposer {
         self.queue
     }
 
-    /// The number of its requests.
+    /// The number of batched and queued requests.
     pub(in crate::coordinator) fn waiting(&self) -> usize {
         self.batch.len() + self.queue.len()
     }
@@ -116,7 +116,7 @@ impl Proposer {
     }
 
     pub(in crate::coordinator) fn on(&mut self, cx: &mut Context<'_>, view: View<'_>, event: Event) -> Step {
-        // The votes so far may be void.
+        // The votes so far may be invalid.
         if self.basis != self.basis_in(view) || view.is_retired(&self.row) || matches!(event, Event::Corrupt)
         {
             self.state = State::Idle;
@@ -273,7 +273,8 @@ impl Proposer {
         State::Polling(poll)
     }
 
-    /// A record was read, at this purge epoch. The local one comes first, and decides whether to read the others.
+    /// Handles a record read in the given purge epoch. The local one comes first, and decides whether to read
+    /// the others.
     fn read(&mut self, cx: &mut Context<'_>, view: View<'_>, mut poll: Box<Poll>, stamped: u64) -> State {
         let is_same_epoch = if poll.is_released { stamped == self.stamped } else { stamped >= self.stamped };
         self.stamped = self.stamped.max(stamped);
@@ -332,7 +333,8 @@ impl Proposer {
         }
     }
 
-    /// Applies the batch to what a majority holds. Without a `promised` ballot, that was only read, and is settled.
+    /// Applies the batch to the majority's record. Without a `promised` ballot, the record came from a read,
+    /// and has no unfinished round.
     fn evaluate(
         &mut self,
         cx: &mut Context<'_>,
@@ -373,8 +375,8 @@ impl Proposer {
             && !self.batch.iter().any(Waiter::may_have_written)
     }
 
-    /// Keeps compare-and-swap fair. A winner that learnt the new version first would win every round, so it hears after
-    /// the losers, including those that are still queued.
+    /// Responds to the batch. For fairness, a compare-and-swap winner gets its response after the losers,
+    /// including queued ones. Otherwise it would learn the new version first and win every round.
     fn answer(&mut self, cx: &mut Context<'_>, view: View<'_>, results: Vec<Evaluated>) -> State {
         let mut winners = Vec::new();
         for (waiter, evaluated) in self.batch.drain(..).zip(results) {
@@ -421,7 +423,7 @@ impl Proposer {
         self.pause(cx, phase, pause_us)
     }
 
-    /// The round cannot get its majority.
+    /// Handles a round that cannot reach a majority.
     fn stall(&mut self, cx: &mut Context<'_>, view: View<'_>, poll: &Poll, failure: &Failure) -> State {
         self.stalls += 1;
         let gives_up = self.stalls > STALLS_MAX;

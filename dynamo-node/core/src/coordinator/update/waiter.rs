@@ -23,7 +23,6 @@ use crate::view::View;
 /// A request ends up to this much early, so that its client still learns that nothing was written.
 const WAY_BACK_MAX_MS: u64 = 100;
 
-/// What a request does.
 #[derive(Debug)]
 pub(super) enum Task {
     Get,
@@ -78,7 +77,7 @@ pub(in crate::coordinator) fn copies_value(update: &Update) -> bool {
 }
 
 impl Waiter {
-    /// Checks a request.
+    /// Validates a request.
     pub(in crate::coordinator) fn new(
         cx: &mut Context<'_>,
         view: View<'_>,
@@ -166,7 +165,7 @@ impl Waiter {
             || !has(is_blind)
     }
 
-    /// The TTL of a value that names none.
+    /// The default TTL for the written value.
     pub(super) fn ttl_ms(&self) -> Option<u64> {
         self.settings.time_to_live_ms.filter(|&ttl_ms| ttl_ms > 0)
     }
@@ -185,7 +184,7 @@ impl Waiter {
         self.slot.is_some() || evaluated.any(|evaluated| evaluated.writes)
     }
 
-    /// Its caller, and what to tell it if `failure` ends it.
+    /// The caller, and the failure to report if `failure` aborts the request.
     pub(super) fn ending(&self, failure: &Failure) -> (Caller, Failure) {
         let failure = match *failure {
             _ if !self.may_have_written() => failure.clone(),

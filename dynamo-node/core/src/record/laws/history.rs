@@ -13,25 +13,24 @@ use crate::record::*;
 use crate::version::Actor;
 use crate::version::actor::Minter;
 
-/// One step of a history.
 #[derive(Debug, Clone)]
 pub(super) enum Step {
     /// A client reads at a replica, and keeps the context.
     Look { at: usize },
     /// A client writes at a replica, with one of the contexts that were read, or none.
     Write { at: usize, seen: Option<usize>, what: What },
-    /// A client sends one of its writes once more.
+    /// A client resends one of its writes.
     Retry { at: usize, write: usize },
     /// A replica gets another's record.
     Sync { from: usize, to: usize },
-    /// A replica starts anew, and mints under another actor.
+    /// A replica restarts with a new actor.
     Restart { at: usize },
-    /// All exchange until they are equal, and nothing older is on its way anywhere: clock entries that own no sibling retire, and
-    /// a record that is dead goes whole (rules P9, P6).
+    /// All replicas converge, with nothing older in flight. Then clock entries without a sibling are retired,
+    /// and a dead record is purged (rules P9, P6).
     Barrier,
 }
 
-/// What a client writes.
+/// The parameters of a generated write.
 #[derive(Debug, Clone)]
 pub(super) struct What {
     pub(super) value: Option<u8>,
@@ -39,7 +38,7 @@ pub(super) struct What {
     pub(super) wall: u64,
     pub(super) expires: Option<u64>,
     pub(super) circumstances: Circumstances,
-    /// Whether it is never sent again, and whoever replaces it knows that.
+    /// Whether the write is never retried, and the coordinator that replaces it knows this.
     pub(super) is_twinless: bool,
 }
 
@@ -72,7 +71,7 @@ pub(super) fn history(may_be_lww: bool, steps: usize) -> impl Strategy<Value = V
     vec(step, 0..steps)
 }
 
-/// A client's write, and everything that its writer had seen, directly or through what it saw.
+/// A write and its transitive causal ancestors.
 #[derive(Debug, Clone)]
 pub(super) struct Known {
     pub(super) write: Write,
@@ -80,7 +79,7 @@ pub(super) struct Known {
     is_twinless: bool,
 }
 
-/// The replicas of one key, and what only somebody who sees everything knows.
+/// The replicas of one key, and the ground truth about its writes.
 #[derive(Debug)]
 pub(super) struct World {
     pub(super) replicas: [Record; 3],
@@ -88,13 +87,13 @@ pub(super) struct World {
     actors: u64,
     pub(super) bounds: Bounds,
     contexts: Vec<(Past, BTreeSet<u128>)>,
-    /// By request.
+    /// Indexed by request id.
     pub(super) writes: Vec<Known>,
-    /// Requests before this one are not sent again: what remembers them has been reaped.
+    /// Earlier requests are not retried, because the record with their ids was purged.
     retried_from: usize,
-    /// Deletions that were reaped or written over by somebody who had not read, and what they had replaced.
+    /// Deletes that were purged or replaced by a blind write, and their ancestors.
     pub(super) gone: BTreeSet<u128>,
-    /// What replicas have held since the last barrier.
+    /// Every record that a replica has held since the last barrier.
     pub(super) older: Vec<Record>,
 }
 
@@ -191,7 +190,7 @@ impl World {
         self.older = vec![reaped];
     }
 
-    /// Lets all exchange what they hold, and says what all hold then.
+    /// Syncs all replicas, and returns their common record.
     pub(super) fn converge(&mut self) -> Record {
         for _ in 0..3 {
             for (from, to) in [(0, 1), (1, 2), (2, 0), (0, 2), (2, 1), (1, 0)] {
@@ -232,7 +231,7 @@ pub(super) fn merged(left: &Record, right: &Record) -> Record {
     merged
 }
 
-/// What a mint may cut off (rule P6), and that it says so.
+/// Checks that a write truncates only what rule P6 allows, and records it.
 fn check_cut(before: &Record, past: &Past, after: &Record, dot: Dot, losses: Losses) {
     let mut whole = before.clock.clone();
     whole.merge(&past.clock);
@@ -252,6 +251,6 @@ fn check_cut(before: &Record, past: &Past, after: &Record, dot: Dot, losses: Los
     assert!(after.siblings.keys().all(|live| after.clock.contains(*live)), "what lives is in the clock");
 }
 
-/// Clocks of more than two entries are cut.
+/// Truncates clocks of more than two entries.
 pub(super) const CUTTING: Bounds =
     Bounds { entries_max: 2, entries_until: Timestamp(u64::MAX), ..Bounds::NONE };

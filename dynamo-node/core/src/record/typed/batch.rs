@@ -16,7 +16,7 @@ use crate::update::{self, Change, Draft, Environment};
 use crate::version::actor::Minter;
 use crate::version::{Actor, Dot, Stamp};
 
-/// What a coordinator has read from the replicas, and the reap epoch before that read.
+/// The merged result of a quorum read, and the purge epoch that preceded it.
 pub type Read = (Arc<Record>, u64);
 
 /// Convergent updates of one key, which become one write (rule P18).

@@ -124,7 +124,7 @@ proptest! {
         }
     }
 
-    /// A script commits these instead of its own.
+    /// A script commits the operations derived from its net change, instead of its own.
     #[test]
     fn the_operations_of_a_change_have_its_effect(first in vec(operation(), 0..4), second in vec(operation(), 1..8)) {
         let run = |contents: &Contents, operations: &[Operation]| {

@@ -32,10 +32,11 @@ use crate::version::{Dot, Stamp, VectorClock};
 pub(crate) use apply::Author;
 pub use batch::{Applied, Read, UpdateBatch};
 
-/// About what an entry takes besides its name and value.
+/// The approximate size of an entry, excluding its name and value.
 const ENTRY_BYTES: usize = 24;
 
-/// It stays when it is empty, because the record's clock is then all that keeps removed entries out.
+/// The typed part of a record. It is kept when empty to prevent clock truncation, since only the clock keeps
+/// removed entries out.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Typed {
     /// In ascending order of type, name and dot, which together are unique.
@@ -49,7 +50,6 @@ pub struct Typed {
 /// One contribution to a typed key.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Entry {
-    /// What it contributes.
     pub item: Item,
     /// The update that wrote it.
     pub dot: Dot,
@@ -62,9 +62,9 @@ pub struct Entry {
 pub enum Item {
     /// The sum of one actor's increments.
     Total(i128),
-    /// A field and its value.
+    /// A map field and its value.
     Field(Value, Value),
-    /// A member.
+    /// A set member.
     Member(Value),
 }
 
@@ -110,13 +110,13 @@ impl Typed {
         self.entries.is_empty() && self.ttl.is_none()
     }
 
-    /// What a put has to exceed to reset all of it.
+    /// The highest stamp, which a put must exceed to reset everything.
     pub(crate) fn latest(&self) -> Option<(Stamp, Dot)> {
         let entries = self.entries.iter().map(|entry| (entry.stamp, entry.dot));
         entries.chain(self.ttl.map(|ttl| (ttl.stamp, ttl.dot))).max()
     }
 
-    /// About the size of its entries.
+    /// The approximate size of the entries.
     pub(super) fn bytes(&self) -> usize {
         let bytes = |entry: &Entry| match &entry.item {
             Item::Total(_) => 0,
@@ -151,7 +151,7 @@ impl Record {
         base.max(self.lww_floor.map(|(stamp, _)| stamp))
     }
 
-    /// The first rule. The clocks must not be merged yet.
+    /// Applies the first merge rule. Must run before the clocks are merged.
     pub(super) fn merge_typed(&mut self, other: &Self) {
         if self.typed == other.typed {
             return;
@@ -163,7 +163,7 @@ impl Record {
         self.typed = Some(Arc::new(Typed { entries, ttl, changed }));
     }
 
-    /// The second rule.
+    /// Applies the second merge rule.
     pub(super) fn drop_reset_entries(&mut self) {
         let Some(typed) = &self.typed else { return };
         let reset = self.reset_stamp();
