@@ -10,16 +10,17 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-/// Longest context, in bytes: a clock of some thousand entries, far above any bound that clocks have.
+/// Maximum context size, in bytes. It fits a vector clock of thousands of entries, far above the clock size
+/// limit.
 pub const CONTEXT_BYTES_MAX: usize = 64 * 1024;
 
-/// What cannot be a context, seen from outside.
+/// A malformed context.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotAContext {
-    /// More bytes than any context has.
+    /// The context exceeds [`CONTEXT_BYTES_MAX`].
     #[error("the context is {0} bytes; the limit is {CONTEXT_BYTES_MAX}")]
     TooLong(usize),
-    /// Not the one line of base64url that a context is as text.
+    /// The text is not a single line of unpadded base64url.
     #[error("a context must be one line of base64url without padding: {0}")]
     NotBase64(String),
 }
@@ -30,13 +31,13 @@ pub enum NotAContext {
 pub struct Context(Bytes);
 
 impl Context {
-    /// Takes bytes that a node sealed.
+    /// Wraps the bytes of a context that a node issued. Only the length is checked.
     pub fn new(bytes: impl Into<Bytes>) -> Result<Self, NotAContext> {
         let bytes = bytes.into();
         if bytes.len() > CONTEXT_BYTES_MAX { Err(NotAContext::TooLong(bytes.len())) } else { Ok(Self(bytes)) }
     }
 
-    /// The sealed bytes.
+    /// The opaque, authenticated bytes.
     pub fn as_bytes(&self) -> &[u8] {
         &self.0
     }

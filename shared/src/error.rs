@@ -8,19 +8,19 @@ use crate::quorum::NotAQuorum;
 /// An error returned by a node. Part of the wire format.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Failure {
-    /// The request itself cannot be understood.
+    /// The request is invalid or cannot be decoded.
     #[error("malformed request: {reason}")]
     Malformed {
-        /// What the decoder said.
+        /// What is wrong with the request.
         reason: String,
     },
-    /// The certificate's role may not do this.
+    /// The certificate's role does not permit the request.
     #[error("not authorised: {reason}")]
     NotAuthorised {
-        /// Which role was presented, and which is wanted.
+        /// The presented and required roles.
         reason: String,
     },
-    /// The node has no cluster state yet.
+    /// The node has not joined a cluster yet.
     #[error("node {node} has an empty store and has not joined a cluster yet")]
     Waiting {
         /// The node's name.
@@ -29,55 +29,55 @@ pub enum Failure {
     /// No bucket has this id.
     #[error("no such bucket")]
     UnknownBucket,
-    /// The value is longer than the cluster allows.
+    /// The value exceeds the size limit.
     #[error("the value is {bytes} bytes; the limit is {max}")]
     ValueTooLong {
-        /// How many bytes were given.
+        /// The value's size, in bytes.
         bytes: u64,
-        /// How many are allowed.
+        /// The limit, in bytes.
         max: u64,
     },
-    /// r or w is zero or above N.
+    /// R or W is zero or greater than N.
     #[error("{name} is out of range: {name}={given}, but it must be between 1 and N={max}")]
     BadQuorum {
         /// `r` or `w`.
         name: String,
-        /// What was asked for.
+        /// The requested value.
         given: u8,
-        /// N.
+        /// The replication factor N.
         max: u8,
     },
-    /// The context was not sealed by this cluster, or was changed.
+    /// The context was modified, or was not issued by this cluster.
     #[error("the context was modified, or was not issued by this cluster")]
     ContextForged,
-    /// The context is of another key or bucket.
+    /// The context belongs to another key or bucket.
     #[error("the context belongs to another key or bucket")]
     ContextForeign,
-    /// Too few replicas; nothing was written.
+    /// Too few replicas are available. Nothing was written.
     #[error("quorum not met: {}", answered(*.reached, *.needed, *.uncompared))]
     QuorumNotMet {
-        /// R or W.
+        /// The required quorum, R or W.
         needed: u8,
-        /// How many counted.
+        /// The number of valid responses.
         reached: u8,
         /// Responses that did not count, because the replica lost data or has not caught up since it started
         /// (rule P7).
         uncompared: u8,
     },
-    /// The deadline passed or replicas were lost in the middle: the write may or may not survive.
+    /// The write timed out or lost replicas while in progress. It may or may not take effect.
     #[error("outcome unknown: {reached} of {needed} required replicas acknowledged before the request ended")]
     OutcomeUnknown {
-        /// W.
+        /// The write quorum W.
         needed: u8,
-        /// How many confirmed.
+        /// The number of acknowledgements.
         reached: u8,
     },
-    /// The deadline passed and nothing was changed (a read).
+    /// A read timed out. Nothing was changed.
     #[error("timed out: {reached} of {needed} required replicas responded{}", uncounted(*.uncompared))]
     DeadlinePassed {
-        /// R.
+        /// The read quorum R.
         needed: u8,
-        /// How many answered.
+        /// The number of valid responses.
         reached: u8,
         /// As in [`Failure::QuorumNotMet`].
         uncompared: u8,
@@ -87,15 +87,15 @@ pub enum Failure {
     StoreFailed {
         /// The node's name.
         node: String,
-        /// What the store said.
+        /// The store's error message.
         reason: String,
     },
-    /// The disk is nearly full, or the hint store is: refused before anything was written (rule P8).
+    /// The disk or the hint store is nearly full. Nothing was written (rule P8).
     #[error("{node} is rejecting writes: {reason}")]
     Full {
         /// The node's name.
         node: String,
-        /// Which limit is reached.
+        /// The limit that was reached.
         reason: String,
     },
     /// The node is overloaded.
@@ -110,40 +110,41 @@ pub enum Failure {
         /// The node's name.
         node: String,
     },
-    /// An administrative change conflicts with the cluster metadata.
+    /// The request conflicts with the current state: the cluster metadata, or a key's version in a
+    /// linearizable bucket.
     #[error("{reason}")]
     Conflict {
-        /// What is in the way.
+        /// A description of the conflict.
         reason: String,
     },
-    /// An administrator's change is not allowed.
+    /// The request, usually an administrative change, is not allowed.
     #[error("{reason}")]
     Refused {
-        /// Why.
+        /// The reason for the rejection.
         reason: String,
     },
     /// A partition's keys cannot be listed now.
     #[error("partition {partition} has no reachable replica that has caught up")]
     PartitionUnreachable {
-        /// Which one.
+        /// The partition number.
         partition: u32,
     },
-    /// A change of the cluster needs a majority of its voters, and too few have answered.
+    /// A metadata change did not reach a majority of the voters. Its outcome is unknown.
     #[error(
         "no majority: {needed} of {voters} voting members must agree, but {silent} did not respond; the outcome is unknown until a majority is back"
     )]
     NoMajority {
-        /// How many must agree.
+        /// The size of a majority.
         needed: u32,
-        /// How many have a vote.
+        /// The number of voters.
         voters: u32,
-        /// Who was silent, by name.
+        /// The names of the voters that did not respond.
         silent: String,
     },
     /// A plan has blockers.
     #[error("not committed: {}", .reasons.join("; "))]
     Blocked {
-        /// Each with its node, where it is one's.
+        /// The blockers, each with the affected node, if any.
         reasons: Vec<String>,
     },
     /// The node was removed from its cluster.
@@ -157,9 +158,9 @@ pub enum Failure {
         "the key has {siblings} siblings (limit {max}), so a write must replace at least one; nothing was written"
     )]
     TooManySiblings {
-        /// How many it has.
+        /// The key's sibling count.
         siblings: u32,
-        /// How many it may have.
+        /// The limit.
         max: u32,
     },
     /// The write would exceed the total size limit of the key's siblings.
@@ -167,20 +168,20 @@ pub enum Failure {
         "the key's siblings total {bytes} bytes (limit {max}), so a write must replace at least one; nothing was written"
     )]
     SiblingsTooLarge {
-        /// How many bytes they have.
+        /// The total size of the siblings, in bytes.
         bytes: u64,
-        /// How many they may have.
+        /// The limit, in bytes.
         max: u64,
     },
     /// An administrative request names a bucket that does not exist.
     #[error("bucket {name} does not exist")]
     NoSuchBucket {
-        /// How it was called.
+        /// The requested name.
         name: String,
     },
 }
 
-/// Where nobody answered it is most often because it was known beforehand that too few could, and nobody was asked.
+/// Zero responses usually means that the coordinator knew too few replicas were up, and sent no requests.
 fn answered(reached: u8, needed: u8, uncompared: u8) -> String {
     match (reached, uncompared) {
         (0, 0) => format!("too few replicas are reachable ({needed} required)"),
@@ -237,7 +238,7 @@ impl Failure {
         }
     }
 
-    /// What became of the request.
+    /// Whether the failed request may have been applied.
     pub fn outcome(&self) -> Outcome {
         match self {
             Self::OutcomeUnknown { .. } | Self::NoMajority { .. } => Outcome::Unknown,
@@ -245,7 +246,7 @@ impl Failure {
         }
     }
 
-    /// Whether the same request may succeed at another node, or here a little later.
+    /// Whether a retry may succeed, on another node or after a delay.
     pub fn is_worth_retrying(&self) -> bool {
         matches!(
             self,

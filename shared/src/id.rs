@@ -1,21 +1,21 @@
-//! Numbers that cannot be mixed up: each kind of identity is a type of its own.
+//! Strongly typed ids and names.
 //!
-//! Nothing here makes one up; whoever may draw randomness hands the bits in.
+//! This module generates no ids: callers supply the random bits.
 
 use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-/// A text is not the identity it was taken for.
+/// A string is not a valid id.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("`{text}` is not a valid {what}: expected {digits} hexadecimal digits")]
 pub struct NotAnId {
-    /// What was read.
+    /// The input.
     pub text: String,
-    /// What it should have been.
+    /// The expected kind of id.
     pub what: &'static str,
-    /// How many hexadecimal digits such an id has.
+    /// The expected number of hexadecimal digits.
     pub digits: usize,
 }
 
@@ -52,44 +52,46 @@ macro_rules! hex_id {
 }
 
 hex_id!(
-    /// A cluster: 128 random bits drawn with its certificate authority.
+    /// A cluster id: 128 random bits, generated with the cluster's CA.
     ClusterId, u128, 32, "cluster id"
 );
 hex_id!(
-    /// A node: 64 random bits drawn when its certificate was issued, and carried in it.
+    /// A node id: 64 random bits, generated with the node's certificate and stored in it.
     NodeId, u64, 16, "node id"
 );
 hex_id!(
-    /// A bucket: 64 random bits drawn when it was created; a deleted bucket's id is never used again.
+    /// A bucket id: 64 random bits, generated when the bucket is created. It is never reused.
     BucketId, u64, 16, "bucket id"
 );
 hex_id!(
-    /// A plan: 64 bits of a hash over the ring that it starts from, its changes and the ring that it ends with.
+    /// A plan id: a 64-bit hash of the initial ring, the changes and the resulting ring.
     PlanId, u64, 16, "plan id"
 );
 hex_id!(
-    /// A long operation of the cluster: 64 random bits drawn when its plan was committed.
+    /// The id of a ring change: 64 random bits, generated when its plan is committed.
     OperationId, u64, 16, "operation id"
 );
 hex_id!(
-    /// One request of a client: up to 128 random bits, the same at every retry (rule P3).
+    /// A request id: up to 128 random bits. Retries reuse it (rule P3).
     RequestId, u128, 32, "request id"
 );
 
 impl RequestId {
-    /// Keeps 77 of these random bits, which take 11 bytes in a record and not 19. An id only has to differ from the hundred or so that
-    /// its key remembers: at a million puts a second, two meet once in 40 million years.
+    /// Creates an id from 77 of the random bits, so that it takes 11 bytes in a record instead of 19.
+    ///
+    /// An id only has to differ from the hundred or so that its key retains. At a million puts a second, a
+    /// collision occurs once in 40 million years.
     pub fn short(random: u128) -> Self {
         Self(random >> (u128::BITS - 77))
     }
 }
 
-/// A start of a node: an ordered, persisted counter, raised by one at every start.
+/// A node's incarnation number: a persistent counter that is incremented at every start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 pub struct Boot(pub u64);
 
 impl Boot {
-    /// The start after this one.
+    /// The next incarnation number.
     #[must_use]
     pub fn next(self) -> Self {
         Self(self.0.saturating_add(1))
@@ -107,7 +109,7 @@ impl fmt::Display for Boot {
 #[serde(try_from = "String", into = "String")]
 pub struct Name(String);
 
-/// A text cannot be a name.
+/// A string is not a valid [`Name`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "`{0}` is not a valid name: use 1 to 63 letters, digits, `.`, `_` or `-`, starting with a letter or digit"

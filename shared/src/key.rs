@@ -1,7 +1,7 @@
-//! Key and value: opaque bytes with a limit on their length.
+//! Keys and values: opaque byte strings of limited length.
 //!
-//! The limits are checked where bytes come in from a client, and nowhere further inside: an inner limit would
-//! only keep a record from being repaired (riak_kv #1156).
+//! Limits are checked only where a client's request enters. An internal check would only prevent an oversized
+//! record from being repaired, as has happened in Riak.
 
 use std::fmt;
 
@@ -10,34 +10,34 @@ use byteview::ByteView;
 use serde::de::{SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// Longest key, in bytes. The storage engine fails at 64 KiB; a key is a name and has no need to come near.
+/// Maximum key size, in bytes. It is well below the storage engine's limit of 64 KiB.
 pub const KEY_BYTES_MAX: usize = 4 * 1024;
 
-/// Longest value unless the cluster says otherwise, in bytes.
+/// The default limit on value size, in bytes.
 pub const VALUE_BYTES_MAX_DEFAULT: usize = 1024 * 1024;
 
-/// Longest value that a cluster may allow, in bytes; every frame has room for it.
+/// The highest configurable limit on value size, in bytes. Such a value always fits in a frame.
 pub const VALUE_BYTES_MAX: usize = 16 * 1024 * 1024;
 
 /// A key that is too long, or empty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("a key must be 1 to {KEY_BYTES_MAX} bytes long, not {bytes}")]
 pub struct KeyLength {
-    /// How many bytes were given.
+    /// The length of the rejected key, in bytes.
     pub bytes: usize,
 }
 
-/// The name of a value in its bucket: 1 to [`KEY_BYTES_MAX`] bytes of any kind.
+/// A key within a bucket: 1 to [`KEY_BYTES_MAX`] arbitrary bytes.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Key(ByteView);
 
 impl Key {
-    /// A key of these bytes.
+    /// Creates a key. Fails if it is empty or too long.
     pub fn new(bytes: impl Into<Bytes>) -> Result<Self, KeyLength> {
         Self::copy_of(&bytes.into())
     }
 
-    /// The same of borrowed bytes. A short key takes no memory of its own, and a long one is shared by its clones.
+    /// Creates a key from a slice. A short key is stored inline, and a long one is shared by its clones.
     pub fn copy_of(bytes: &[u8]) -> Result<Self, KeyLength> {
         if bytes.is_empty() || bytes.len() > KEY_BYTES_MAX {
             return Err(KeyLength { bytes: bytes.len() });
@@ -45,7 +45,7 @@ impl Key {
         Ok(Self(ByteView::new(bytes)))
     }
 
-    /// The bytes.
+    /// The key as a byte slice.
     pub fn as_bytes(&self) -> &[u8] {
         &self.0
     }
@@ -77,7 +77,7 @@ impl<'de> Deserialize<'de> for Key {
     }
 }
 
-/// Takes what `Bytes` takes: bytes, text, or a list of numbers.
+/// Accepts the same inputs as `Bytes`: bytes, a string or a sequence of numbers.
 struct KeyBytes;
 
 impl<'de> Visitor<'de> for KeyBytes {
@@ -107,13 +107,13 @@ impl fmt::Debug for Key {
 }
 
 impl fmt::Display for Key {
-    /// As text, with what is not printable ASCII escaped.
+    /// Escapes bytes that are not printable ASCII.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.0.escape_ascii())
     }
 }
 
-/// What a key names: any bytes, no more than the cluster's limit.
+/// A value: arbitrary bytes, up to the cluster's size limit.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 pub struct Value(pub Bytes);
 
@@ -124,17 +124,17 @@ impl AsRef<[u8]> for Value {
 }
 
 impl Value {
-    /// The bytes.
+    /// The value as a byte slice.
     pub fn as_bytes(&self) -> &[u8] {
         &self.0
     }
 
-    /// How many bytes.
+    /// The length in bytes.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Whether there are none; an empty value is a value all the same.
+    /// Whether the length is zero. An empty value is valid, and is not a deletion.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -147,7 +147,7 @@ impl<T: Into<Bytes>> From<T> for Value {
 }
 
 impl fmt::Debug for Value {
-    /// At most 32 bytes: a log is no place for a megabyte.
+    /// Shows at most 32 bytes, to keep logs small.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let shown = self.0.get(..32).unwrap_or(&self.0);
         write!(f, "\"{}\"", shown.escape_ascii())?;

@@ -1,17 +1,18 @@
-//! How durable a write has to be before it counts.
+//! Write durability levels.
 
 use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-/// The durability that a request wants and an acknowledgement reached (Dynamo §6.1; rule P11). Greater is stronger.
+/// The durability that a write requires, or that a replica reached (Dynamo §6.1; rule P11). Stronger levels
+/// compare greater.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Durability {
     /// Written to the operating system: survives a process crash, but not a power failure.
     Buffered,
-    /// On the disk before it is acknowledged.
+    /// Synced to disk before it is acknowledged.
     #[default]
     Synced,
 }
@@ -25,7 +26,7 @@ impl fmt::Display for Durability {
     }
 }
 
-/// A text names no durability.
+/// A string is not a valid [`Durability`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("invalid durability `{0}`: expected `synced` or `buffered`")]
 pub struct NotADurability(pub String);

@@ -1,7 +1,7 @@
-//! The cluster as a client needs it to go to an owner directly (Dynamo §6.4): members with their addresses, the
-//! replica list of every partition, the buckets.
+//! The cluster map, which lets a client route requests directly to an owner (Dynamo §6.4): member addresses,
+//! replica lists and buckets.
 //!
-//! Liveness is not here: it is each node's own observation, and a client makes its own.
+//! It contains no liveness information. Each node and client runs its own failure detector.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -13,50 +13,51 @@ use crate::level::Durability;
 use crate::quorum::Quorum;
 use crate::token::{PartitionId, Partitions, Token};
 
-/// What happens to concurrent values of a key.
+/// How a bucket handles concurrent writes to a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ConflictPolicy {
-    /// All are kept until somebody who saw them writes a successor (Dynamo §4.4).
+    /// Keep all versions until a client that has read them writes a replacement (Dynamo §4.4).
     #[default]
     Siblings,
-    /// The one with the greatest stamp is kept; the others are lost, and counted.
+    /// Last writer wins: keep the version with the highest timestamp. The others are discarded and counted.
     Lww,
 }
 
-/// The settings of a bucket; where one is not given, the cluster's stands.
+/// The settings of a bucket. Unset options default to the cluster's.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bucket {
-    /// Its name: what people type.
+    /// The bucket name.
     pub name: Name,
-    /// Answers that a get waits for.
+    /// The read quorum.
     pub r: Option<u8>,
-    /// Synced replicas that a put waits for.
+    /// The write quorum.
     pub w: Option<u8>,
-    /// Whether only owners count, never fallbacks.
+    /// Whether quorums are strict, so that fallback nodes do not count.
     pub strict: Option<bool>,
-    /// What counts as written.
+    /// The durability that a replica must reach before it acknowledges.
     pub durability: Option<Durability>,
-    /// What happens to concurrent values.
+    /// How concurrent writes are handled.
     pub conflict_policy: ConflictPolicy,
-    /// Longest value, in bytes; never more than the cluster's.
+    /// Maximum value size, in bytes. It cannot exceed the cluster's limit.
     pub value_bytes_max: Option<u64>,
-    /// After how long values hide, in milliseconds, unless the request says otherwise; `None`: never. Stamped into a value when it
-    /// is written: a changed setting is for what is written from then on.
+    /// The default TTL, in milliseconds, or `None` for no expiry. It is recorded in each value when written,
+    /// so a change affects only later writes.
     pub time_to_live_ms: Option<u64>,
-    /// Most siblings that a key may have: writes that would add one more are refused.
+    /// The sibling limit per key. A write that would exceed it is rejected.
     pub siblings_max: Option<u32>,
 }
 
-/// Most siblings that a key may have in a new cluster, unless its bucket says otherwise: beyond what people can choose from, and few enough for a
-/// record to travel.
+/// The default sibling limit of a new cluster: more than a user can resolve manually, but low enough to keep
+/// records small.
 pub const SIBLINGS_MAX: u32 = 64;
 
-/// Most siblings that a bucket may allow: the clock of a record names them all, and travels with every answer.
+/// The highest configurable sibling limit. A record's vector clock covers all its siblings, and is sent with
+/// every response.
 pub const SIBLINGS_MAX_MOST: u32 = 4_096;
 
 impl Bucket {
-    /// A bucket that has all its settings from the cluster and keeps siblings.
+    /// A bucket that keeps siblings and inherits all other settings from the cluster.
     pub fn plain(name: Name) -> Self {
         Self {
             name,
@@ -72,65 +73,65 @@ impl Bucket {
     }
 }
 
-/// What holds for the whole cluster where a bucket or a request says nothing else, and can be changed at any time.
+/// Cluster-wide defaults, which buckets and requests can override. They can be changed at any time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterSettings {
-    /// Answers that a get waits for.
+    /// The read quorum.
     pub r: u8,
-    /// Replicas that a put waits for.
+    /// The write quorum.
     pub w: u8,
-    /// Whether only owners count, never fallbacks.
+    /// Whether quorums are strict, so that fallback nodes do not count.
     pub strict: bool,
-    /// What counts as written.
+    /// The durability that a replica must reach before it acknowledges.
     pub durability: Durability,
-    /// Longest value, in bytes. Buckets may have less.
+    /// Maximum value size, in bytes. Buckets can set a lower limit.
     pub value_bytes_max: u64,
-    /// Most siblings that a key may have.
+    /// The sibling limit per key.
     pub siblings_max: u32,
 }
 
-/// A member, as a client needs it.
+/// The routing information for a member.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
-    /// What people call it.
+    /// The node name.
     pub name: Name,
-    /// Where it listens.
+    /// The node's address.
     pub address: SocketAddr,
-    /// Its failure zone.
+    /// The node's zone (failure domain).
     pub zone: Name,
 }
 
-/// A version of the declared cluster state, without what only nodes may know.
+/// The client-visible part of one version of the cluster metadata.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterMap {
     /// The cluster's id, which every certificate carries.
     pub cluster: ClusterId,
-    /// What people call it.
+    /// The cluster name.
     pub name: Name,
-    /// The version of the declared state that this is.
+    /// The metadata version.
     pub version: u64,
     /// N, and the cluster's R and W.
     pub quorum: Quorum,
-    /// Whether only owners count unless a bucket or a request says otherwise.
+    /// Whether quorums are strict by default. Buckets and requests can override it.
     pub strict: bool,
-    /// What counts as written unless a bucket or a request says otherwise.
+    /// The default durability. Buckets and requests can override it.
     pub durability: Durability,
-    /// Longest value, in bytes.
+    /// Maximum value size, in bytes.
     pub value_bytes_max: u64,
-    /// Most siblings that a key may have, unless its bucket says otherwise.
+    /// The default sibling limit per key. Buckets can override it.
     pub siblings_max: u32,
-    /// Q.
+    /// The partition count Q.
     pub partitions: Partitions,
     /// Every member.
     pub members: BTreeMap<NodeId, Member>,
-    /// The replicas of every partition in order, by partition.
+    /// The ordered replica list of each partition, indexed by partition id.
     pub replicas: Vec<Vec<NodeId>>,
     /// Every bucket.
     pub buckets: BTreeMap<BucketId, Bucket>,
 }
 
 impl ClusterMap {
-    /// What holds where a bucket or a request says nothing else.
+    /// The cluster-wide defaults.
     pub fn settings(&self) -> ClusterSettings {
         ClusterSettings {
             r: self.quorum.r(),
@@ -152,12 +153,12 @@ impl ClusterMap {
         self.owners(self.partitions.of(token))
     }
 
-    /// The bucket of that name.
+    /// Looks up a bucket by name.
     pub fn bucket_named(&self, name: &Name) -> Option<(BucketId, &Bucket)> {
         self.buckets.iter().find(|(_, bucket)| bucket.name == *name).map(|(id, bucket)| (*id, bucket))
     }
 
-    /// The name of a member, or its id where it is none.
+    /// A node's name, or its id if it is not a member.
     pub fn name_of(&self, node: NodeId) -> String {
         self.members.get(&node).map_or_else(|| node.to_string(), |member| member.name.to_string())
     }

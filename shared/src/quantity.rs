@@ -1,42 +1,42 @@
-//! Lengths of time and numbers of bytes, as people type them and as the tools print them. Every flag, variable and setting
-//! is read by these, so that what works in one place works in all.
+//! Parsers for human-readable durations and sizes, including those that the tools print. All flags, variables
+//! and settings use them, so the syntax is the same everywhere.
 
 use std::time::Duration;
 
-/// A text that is no length of time.
+/// An invalid duration.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotADuration {
-    /// `M` is a month to some and a minute to others.
+    /// The unit `M` could mean months or minutes.
     #[error("`{0}` is ambiguous: use `m` for minutes, or `months`")]
     Ambiguous(String),
-    /// There is no unit.
+    /// The unit is missing.
     #[error("`{0}` has no unit: use `{0}s`, `{0}m` or `{0}ms`, for example")]
     NoUnit(String),
-    /// Less than is counted there.
+    /// The duration is too long, or not a whole number of milliseconds.
     #[error("`{0}` is too long, or not a whole number of milliseconds")]
     NotInMilliseconds(String),
-    /// Something else.
+    /// Any other syntax error.
     #[error("`{0}` is not a duration: expected a value such as 500ms, 10s, 5m, 1h30m or 7d")]
     Other(String),
 }
 
-/// A text that is no number of bytes.
+/// An invalid size.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotASize {
-    /// With a small `b` it may be bits.
+    /// A unit with a lowercase `b` could mean bits or bytes.
     #[error("`{0}` may mean bits or bytes: use a unit such as kB, MB, KiB or MiB")]
     Ambiguous(String),
-    /// More than can be counted.
+    /// The size does not fit in a `u64`.
     #[error("`{0}` is too large")]
     TooMuch(String),
-    /// Something else.
+    /// Any other syntax error.
     #[error("`{0}` is not a size: expected a value such as 1048576, 512KiB, 1.5GiB or 64MB")]
     Other(String),
 }
 
-/// A length of time: `500ms`, `10s`, `1h30m`, `1h 30m`, `1.5 hours`, `7d`, `0`.
+/// Parses a duration: `500ms`, `10s`, `1h30m`, `1h 30m`, `1.5 hours`, `7d`, `0`.
 pub fn duration(text: &str) -> Result<Duration, NotADuration> {
-    // There are two letters that look like this.
+    // Accept the Greek letter mu as well as the micro sign.
     let plain = text.trim().replace('\u{3bc}', "\u{b5}");
     if plain.split(|letter: char| !letter.is_alphabetic()).any(|unit| unit == "M") {
         return Err(NotADuration::Ambiguous(text.to_owned()));
@@ -47,15 +47,17 @@ pub fn duration(text: &str) -> Result<Duration, NotADuration> {
     })
 }
 
-/// The same in whole milliseconds.
+/// Parses a duration into whole milliseconds.
 pub fn milliseconds(text: &str) -> Result<u64, NotADuration> {
     let duration = duration(text)?;
     let ms = u64::try_from(duration.as_millis()).ok().filter(|ms| Duration::from_millis(*ms) == duration);
     ms.ok_or_else(|| NotADuration::NotInMilliseconds(text.to_owned()))
 }
 
-/// A number of bytes: `1048576`, `512KiB`, `1.5 GiB`, `64MB`. `K`, `M`, `G` and `T` alone count in steps of 1024, as in most
-/// programs; `kB`, `MB`, `GB` and `TB` in steps of 1000.
+/// Parses a size in bytes: `1048576`, `512KiB`, `1.5 GiB`, `64MB`.
+///
+/// `K`, `M`, `G` and `T` are powers of 1024, as in most programs. `kB`, `MB`, `GB` and `TB` are powers
+/// of 1000.
 pub fn size(text: &str) -> Result<u64, NotASize> {
     let other = || NotASize::Other(text.to_owned());
     let plain = text.trim();
@@ -75,14 +77,14 @@ pub fn size(text: &str) -> Result<u64, NotASize> {
     if factor == 1 && parts > 0 {
         return Err(other());
     }
-    // Twenty digits of each make less than u128 has, but for the factor.
+    // Twenty digits fit in a `u128`, so only the multiplication by `factor` can overflow.
     let scale = 10_u128.pow(u32::try_from(part.len()).unwrap_or(0));
     let bytes =
         whole.checked_mul(factor).zip(parts.checked_mul(factor)).map(|(whole, parts)| whole + parts / scale);
     bytes.and_then(|bytes| u64::try_from(bytes).ok()).ok_or_else(|| NotASize::TooMuch(text.to_owned()))
 }
 
-/// How many bytes a unit has.
+/// The number of bytes in a unit.
 fn factor(unit: &str) -> Option<u128> {
     const LETTERS: [char; 5] = ['K', 'M', 'G', 'T', 'P'];
     let mut letters = unit.chars();

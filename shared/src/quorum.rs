@@ -4,16 +4,16 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// Three numbers that are no quorum.
+/// N, R or W is out of range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[error("{name}={given} is out of range: {name} must be between 1 and {max}")]
 pub struct NotAQuorum {
-    /// Which of the three is wrong: `n`, `r` or `w`.
+    /// The invalid parameter: `n`, `r` or `w`.
     #[serde(skip, default = "unnamed")]
     pub name: &'static str,
-    /// What was asked for.
+    /// The requested value.
     pub given: u8,
-    /// The most that it may be.
+    /// The maximum allowed value.
     pub max: u8,
 }
 
@@ -21,9 +21,10 @@ fn unnamed() -> &'static str {
     "a quorum"
 }
 
-/// Dynamo §4.5: how many replicas there are (N), how many must answer a get (R) and confirm a put (W).
+/// The replication factor N, read quorum R and write quorum W (Dynamo §4.5).
 ///
-/// `1 <= R, W <= N <= 16`. R+W<=N is allowed (reads may then miss the newest write) and said by [`Quorum::overlaps`].
+/// `1 <= R, W <= N <= 16`. R+W<=N is allowed, but reads may then miss the latest write: see
+/// [`Quorum::overlaps`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "(u8, u8, u8)", into = "(u8, u8, u8)")]
 pub struct Quorum {
@@ -33,13 +34,13 @@ pub struct Quorum {
 }
 
 impl Quorum {
-    /// Most replicas that anything may have.
+    /// The maximum replication factor.
     pub const N_MAX: u8 = 16;
 
-    /// The paper's customary (3, 2, 2).
+    /// N=3, R=2, W=2, the common configuration in the Dynamo paper.
     pub const DEFAULT: Self = Self { n: 3, r: 2, w: 2 };
 
-    /// Checks all three.
+    /// Validates N, R and W.
     pub fn new(n: u8, r: u8, w: u8) -> Result<Self, NotAQuorum> {
         let within = |name, given, max| {
             if (1..=max).contains(&given) { Ok(()) } else { Err(NotAQuorum { name, given, max }) }
@@ -50,27 +51,27 @@ impl Quorum {
         Ok(Self { n, r, w })
     }
 
-    /// A majority of N for both.
+    /// A quorum in which R and W are both a majority of `n`.
     pub fn majority(n: u8) -> Result<Self, NotAQuorum> {
         Self::new(n, n / 2 + 1, n / 2 + 1)
     }
 
-    /// Replicas of each key.
+    /// The replication factor: the number of replicas of each key.
     pub fn n(self) -> u8 {
         self.n
     }
 
-    /// Answers that a get waits for.
+    /// The read quorum: the number of responses that a get waits for.
     pub fn r(self) -> u8 {
         self.r
     }
 
-    /// Synced replicas that a put waits for.
+    /// The write quorum: the number of acknowledgements that a put waits for.
     pub fn w(self) -> u8 {
         self.w
     }
 
-    /// The same N with another R, another W, where they are given.
+    /// Overrides R and W where given, and validates the result.
     pub fn with(self, r: Option<u8>, w: Option<u8>) -> Result<Self, NotAQuorum> {
         Self::new(self.n, r.unwrap_or(self.r), w.unwrap_or(self.w))
     }
@@ -85,7 +86,7 @@ impl Quorum {
         Ok(Self { r, ..resized })
     }
 
-    /// What `count` of N replicas corresponds to among `n`, by the rules of [`Self::resized`].
+    /// Scales a count of replicas to the replication factor `n`, by the rules of [`Self::resized`].
     pub fn scale(self, count: u8, n: u8) -> u8 {
         if count == self.n / 2 + 1 {
             n / 2 + 1
@@ -96,7 +97,7 @@ impl Quorum {
         }
     }
 
-    /// Whether every read quorum meets every write quorum: R+W>N.
+    /// Whether every read quorum intersects every write quorum: R+W>N.
     pub fn overlaps(self) -> bool {
         self.r.saturating_add(self.w) > self.n
     }

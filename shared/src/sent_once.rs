@@ -1,18 +1,21 @@
-//! Sent once: the puts that a client sent to one node only, and that were answered. They have no twin, so the node need not make records
-//! remember them (rule P3). The client says so with its next put.
+//! Tracks puts that succeeded on their only attempt.
+//!
+//! They cannot have duplicates, so records need not retain their request ids (rule P3). The client reports
+//! them to the coordinator with its next put.
 
 use crate::id::RequestId;
 use crate::token::Token;
 
-/// Most requests that wait for one eighth of the ring. Those that are never named cost a few bytes in a record.
+/// Maximum number of pending ids per eighth of the ring. An unreported id only costs a few bytes in a record.
 const WAITING_MAX: usize = 64;
 
-/// What one node has not been told yet. It is kept by eighths of the ring, because only the shard that took a put knows it.
+/// The request ids not yet reported to one node. They are grouped by eighth of the ring, because only the
+/// shard that coordinated a put knows its id.
 #[derive(Debug, Default)]
 pub struct SentOnce([Vec<RequestId>; 8]);
 
 impl SentOnce {
-    /// The only attempt of a put has succeeded.
+    /// Records a put that succeeded on its only attempt.
     pub fn add(&mut self, token: Token, request: RequestId) {
         if let Some(waiting) = self.0.get_mut(usize::from(token.eighth()))
             && waiting.len() < WAITING_MAX
@@ -21,7 +24,7 @@ impl SentOnce {
         }
     }
 
-    /// What goes along with a put.
+    /// Takes the ids to send with a put for `token`.
     pub fn take(&mut self, token: Token) -> Vec<RequestId> {
         self.0.get_mut(usize::from(token.eighth())).map(std::mem::take).unwrap_or_default()
     }

@@ -1,68 +1,68 @@
-//! Text as people save it: whatever the editor, the spreadsheet or the shell made of it, the same text comes out.
+//! Decodes user-edited text files, whichever editor, spreadsheet or shell wrote them.
 //!
-//! Every file that somebody may have written or touched is read through this. A byte order mark is taken away, UTF-16 becomes
-//! UTF-8, and every line ends with `\n`. What cannot be told for certain is refused, with the line and the encoding that it
-//! seems to have. No error repeats a byte of the text: it may be a key or a passphrase.
+//! Every such file goes through this module, which strips the byte order mark, converts UTF-16 to UTF-8 and
+//! normalises line endings to `\n`. Ambiguous input is rejected with its line number and probable encoding.
+//! Errors never quote the contents, which may be a key or a passphrase.
 //!
-//! Deliberately absent: reading files, which is `dynamo-transport`'s `files`.
+//! File I/O is in the `files` module of `dynamo-transport`.
 
-/// The mark that Windows programs write before UTF-8.
+/// The UTF-8 byte order mark, which Windows programs write.
 const MARK: &[u8] = b"\xef\xbb\xbf";
 
-/// How a text is stored, as far as its first bytes tell.
+/// A text encoding, as detected from the first bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Encoding {
-    /// UTF-8, or something that does not say what it is.
+    /// UTF-8, also assumed if there is no byte order mark.
     Utf8,
-    /// UTF-16, the less significant byte first: what Windows calls Unicode.
+    /// Little-endian UTF-16, which Windows calls "Unicode".
     Utf16Little,
-    /// UTF-16, the more significant byte first.
+    /// Big-endian UTF-16.
     Utf16Big,
 }
 
-/// Bytes that are no text, or none that can be read for certain.
+/// The input is not text, or cannot be decoded reliably.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NotText {
-    /// UTF-16 that does not begin with its mark.
+    /// UTF-16 without a byte order mark.
     #[error("the file looks like UTF-16 without a byte order mark: save it as UTF-8")]
     Unmarked,
-    /// UTF-16 that is cut off, or has half a character in it.
+    /// UTF-16 that is truncated or has an unpaired surrogate.
     #[error("line {line} is not valid UTF-16: the file is corrupt or truncated")]
     Damaged {
-        /// Which line, from 1.
+        /// The line number, starting at 1.
         line: usize,
     },
-    /// UTF-32, which hardly anything writes.
+    /// UTF-32, which is rare and not supported.
     #[error("the file is UTF-32: save it as UTF-8")]
     Utf32,
-    /// Another encoding.
+    /// Invalid UTF-8, probably a legacy encoding.
     #[error("line {line} is not UTF-8 (probably Windows-1252 or ISO 8859-1): save the file as UTF-8")]
     Other {
-        /// Which line, from 1.
+        /// The line number, starting at 1.
         line: usize,
     },
-    /// No text at all.
+    /// Binary data, which contains a NUL byte.
     #[error("not a text file: line {line} contains a NUL byte")]
     Binary {
-        /// Which line, from 1.
+        /// The line number, starting at 1.
         line: usize,
     },
 }
 
-/// The encoding that the first bytes tell of, and how many of them are its mark.
+/// Detects the encoding from the first bytes. Also returns the length of the byte order mark.
 pub fn marked(start: &[u8]) -> Result<(Encoding, usize), NotText> {
     match start {
         [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => Err(NotText::Utf32),
         [0xff, 0xfe, ..] => Ok((Encoding::Utf16Little, 2)),
         [0xfe, 0xff, ..] => Ok((Encoding::Utf16Big, 2)),
         _ if start.starts_with(MARK) => Ok((Encoding::Utf8, MARK.len())),
-        // Whatever begins with `{`, `#`, `[` or a letter looks so.
+        // UTF-16 that starts with ASCII characters has alternating NUL bytes.
         [0, b, 0, d, ..] | [b, 0, d, 0, ..] if *b != 0 && *d != 0 => Err(NotText::Unmarked),
         _ => Ok((Encoding::Utf8, 0)),
     }
 }
 
-/// The text that was saved as these bytes. Its lines end with `\n`, whatever they ended with before.
+/// Decodes text, and normalises its line endings to `\n`.
 pub fn decode(bytes: &[u8]) -> Result<String, NotText> {
     let (encoding, mark) = marked(bytes)?;
     let rest = bytes.get(mark..).unwrap_or_default();
@@ -78,7 +78,6 @@ pub fn decode(bytes: &[u8]) -> Result<String, NotText> {
     }
 }
 
-/// The code units of UTF-16 as text.
 fn of_utf16(bytes: &[u8], encoding: Encoding) -> Result<String, NotText> {
     let mut text = String::with_capacity(bytes.len() / 2);
     let damaged = |text: &str| NotText::Damaged { line: line_at(text.as_bytes(), text.len()) };
@@ -88,7 +87,7 @@ fn of_utf16(bytes: &[u8], encoding: Encoding) -> Result<String, NotText> {
     if bytes.len().is_multiple_of(2) { Ok(text) } else { Err(damaged(&text)) }
 }
 
-/// Two bytes of UTF-16 as the number that they stand for.
+/// Converts two bytes to a UTF-16 code unit.
 pub fn unit(pair: &[u8], encoding: Encoding) -> u16 {
     let pair = <[u8; 2]>::try_from(pair).unwrap_or_default();
     if encoding == Encoding::Utf16Big { u16::from_be_bytes(pair) } else { u16::from_le_bytes(pair) }
@@ -98,7 +97,7 @@ fn with_plain_line_ends(text: &str) -> String {
     if text.contains('\r') { text.replace("\r\n", "\n").replace('\r', "\n") } else { text.to_owned() }
 }
 
-/// In which line of a text a byte lies, from 1; lines end as they do anywhere.
+/// The 1-based line number of a byte offset. Recognises LF, CRLF and CR.
 fn line_at(text: &[u8], place: usize) -> usize {
     let before = text.get(..place).unwrap_or(text);
     let ends = before.iter().zip(before.iter().skip(1).chain([&b' ']));

@@ -1,4 +1,4 @@
-//! Token, a point on the ring, and partition, the arc of it that a point lies in.
+//! Consistent hashing: a token is a point on the ring, and a partition is a range of tokens.
 
 use std::fmt;
 use std::sync::LazyLock;
@@ -11,14 +11,14 @@ use crate::key::Key;
 
 /// A point on the 128-bit ring.
 ///
-/// Dynamo §4.2 and §4.3 hash the key with MD5. This is the first half of BLAKE3 over the bucket's id and the key:
-/// as even as MD5, but nobody can choose keys that all fall into one partition, and it is faster. The
-/// bucket is hashed by its random id, so that a bucket of the same name made later lies elsewhere.
+/// Dynamo §4.2 and §4.3 hash the key with MD5. This uses the first 128 bits of BLAKE3 over the bucket id and
+/// the key, which is as uniform, faster, and resists keys crafted to fall into one partition. Bucket ids are
+/// random, so a recreated bucket of the same name has different tokens.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Token(pub u128);
 
 impl Token {
-    /// Where a key of a bucket lies.
+    /// Hashes a bucket and key to their token.
     pub fn of(bucket: BucketId, key: &Key) -> Self {
         static CONTEXT: LazyLock<ContextKey> =
             LazyLock::new(|| hash_derive_key_context("dynamo 2026 token: bucket id, key"));
@@ -27,7 +27,8 @@ impl Token {
         Self(u128::from_be_bytes(*hasher.finalize().as_bytes().first_chunk().expect("a hash has 32 bytes")))
     }
 
-    /// In which eighth of the ring it lies. A node runs all gets and puts of an eighth in one shard.
+    /// The eighth of the ring that contains this token. A node runs all gets and puts of an eighth in one
+    /// shard.
     pub fn eighth(self) -> u8 {
         let [leading, ..] = self.0.to_be_bytes();
         leading >> 5
@@ -46,7 +47,7 @@ impl fmt::Debug for Token {
     }
 }
 
-/// One of the Q equal arcs of the ring, counted clockwise from zero.
+/// One of the Q equal token ranges of the ring, numbered clockwise from zero.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct PartitionId(pub u32);
 
@@ -62,15 +63,15 @@ impl fmt::Debug for PartitionId {
     }
 }
 
-/// A number of partitions that a ring cannot have.
+/// An invalid partition count.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the partition count must be a power of two from {min} to {max}; {count} is {wrong}", min = Partitions::MIN, max = Partitions::MAX, wrong = wrong(*.count))]
 pub struct NotPartitions {
-    /// How many were asked for.
+    /// The requested count.
     pub count: u32,
 }
 
-/// What is wrong with a number of partitions, in words.
+/// Explains why a partition count is invalid.
 fn wrong(count: u32) -> &'static str {
     match count {
         ..Partitions::MIN => "too few",
@@ -79,26 +80,27 @@ fn wrong(count: u32) -> &'static str {
     }
 }
 
-/// Q: into how many equal partitions the ring is cut (Dynamo §6.2, strategy 3). Fixed when the cluster is created.
+/// Q, the number of equal partitions of the ring (Dynamo §6.2, strategy 3). Fixed when the cluster is
+/// created.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "u32", into = "u32")]
 pub struct Partitions(u32);
 
 impl Partitions {
-    /// Fewest: below this, replicas cannot be spread evenly over even a handful of nodes.
+    /// The minimum count. With fewer, replicas cannot be balanced over even a few nodes.
     pub const MIN: u32 = 8;
-    /// Most: above this, a ring no longer travels well.
+    /// The maximum count. With more, the ring is too large to send efficiently.
     pub const MAX: u32 = 65_536;
-    /// Unless the operator says otherwise: enough for a hundred nodes of ten partitions each.
+    /// The default count, enough for 100 nodes with ten partitions each.
     pub const DEFAULT: Self = Self(1024);
 
-    /// This many partitions.
+    /// Validates a count, which must be a power of two from [`Self::MIN`] to [`Self::MAX`].
     pub fn new(count: u32) -> Result<Self, NotPartitions> {
         let fits = (Self::MIN..=Self::MAX).contains(&count) && count.is_power_of_two();
         if fits { Ok(Self(count)) } else { Err(NotPartitions { count }) }
     }
 
-    /// How many.
+    /// The number of partitions.
     pub fn count(self) -> u32 {
         self.0
     }
@@ -108,14 +110,14 @@ impl Partitions {
         (0..self.0).map(PartitionId)
     }
 
-    /// The partition that a token lies in: its leading log2(Q) bits.
+    /// The partition that contains a token: its leading log2(Q) bits.
     pub fn of(self, token: Token) -> PartitionId {
         let bits = self.0.trailing_zeros();
-        // Invariant: Q <= 65,536, so that what is left after the shift fits 32 bits.
+        // Invariant: Q <= 65,536, so the result of the shift fits in 32 bits.
         PartitionId(u32::try_from(token.0 >> (u128::BITS - bits)).unwrap_or(u32::MAX))
     }
 
-    /// The first token of a partition; its arc ends just before the first of the next.
+    /// The first token of a partition, which extends to just before the first token of the next.
     pub fn first_token(self, partition: PartitionId) -> Token {
         Token(u128::from(partition.0) << (u128::BITS - self.0.trailing_zeros()))
     }
@@ -176,7 +178,7 @@ mod tests {
             let key = Key::new(format!("user:{number}")).unwrap();
             held[partitions.of(Token::of(BucketId(7), &key)).0 as usize] += 1;
         }
-        // Binomial with mean 1,000 and a standard deviation of 31: six of them either way.
+        // Binomial with a mean of 1,000 and a standard deviation of 31. Allow six standard deviations.
         assert!(held.iter().all(|&keys| (814..=1_186).contains(&keys)), "{held:?}");
     }
 

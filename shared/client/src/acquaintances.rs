@@ -13,16 +13,16 @@ use etcetera::BaseStrategy;
 use serde::{Deserialize, Serialize};
 use shared::id::{ClusterId, Name};
 
-/// So many are asked beside those of the profile: one of them is enough.
+/// Maximum number of cached peers to try after the profile's addresses. Only one has to respond.
 const ASKED_MAX: usize = 8;
 
-/// So many are remembered.
+/// Maximum number of cached peers.
 const KEPT_MAX: usize = 64;
 
-/// The members of one cluster that were met.
+/// The cached member addresses of one cluster.
 #[derive(Debug, Default)]
 pub struct Acquaintances {
-    /// `None`: this user has no place for it.
+    /// `None` if the user has no cache directory.
     path: Option<PathBuf>,
     known: Vec<SocketAddr>,
 }
@@ -30,15 +30,15 @@ pub struct Acquaintances {
 /// A member as `status`, `health` or `doctor` last saw it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastSeen {
-    /// Its name.
+    /// The node name.
     pub name: Name,
-    /// Its address.
+    /// The node's address.
     pub address: SocketAddr,
-    /// When it last answered, in milliseconds since 1970.
+    /// When it last responded, in Unix milliseconds.
     pub at_ms: Option<u64>,
-    /// Its machine.
+    /// The node's host name.
     pub host: Option<String>,
-    /// The line that starts it there.
+    /// The shell command that starts the node on that host.
     pub start: Option<String>,
 }
 
@@ -48,7 +48,7 @@ struct Sightings {
 }
 
 impl Acquaintances {
-    /// Those of a cluster, as they were met last.
+    /// Loads the peer cache of a cluster.
     pub fn of(cluster: ClusterId) -> Self {
         let cache = etcetera::choose_base_strategy().map(|base| base.cache_dir());
         cache.map_or_else(
@@ -63,13 +63,13 @@ impl Acquaintances {
         Self { path: Some(path), known }
     }
 
-    /// These addresses, and behind them some of those that were met.
+    /// Returns `addresses`, followed by a few cached peers.
     pub fn behind(&self, addresses: &[String]) -> Vec<String> {
         let met = self.known.iter().map(SocketAddr::to_string).filter(|met| !addresses.contains(met));
         addresses.iter().cloned().chain(met.take(ASKED_MAX)).collect()
     }
 
-    /// Remembers these members instead, if they are others.
+    /// Replaces and saves the cached addresses. Does nothing if `members` is empty or unchanged.
     pub fn meet(&mut self, members: impl IntoIterator<Item = SocketAddr>) {
         let mut members: Vec<SocketAddr> = members.into_iter().take(KEPT_MAX).collect();
         members.sort_unstable();
@@ -83,13 +83,13 @@ impl Acquaintances {
         }
     }
 
-    /// The members as they were last seen.
+    /// Loads the member details that [`Self::see`] saved.
     pub fn last_seen(&self) -> Vec<LastSeen> {
         let text = self.path.as_ref().and_then(|path| files::read_text(&path.with_extension("toml")).ok());
         text.and_then(|text| toml::from_str::<Sightings>(&text).ok()).unwrap_or_default().members
     }
 
-    /// Remembers how the members were seen.
+    /// Saves member details, to be shown when no node responds.
     pub fn see(&self, members: Vec<LastSeen>) {
         if let (Some(path), Ok(text)) = (&self.path, toml::to_string(&Sightings { members }))
             && let Err(error) = write(&path.with_extension("toml"), &text)

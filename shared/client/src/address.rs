@@ -9,21 +9,21 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::error::ClientError;
 
-/// How long names are looked up after the first address is known.
+/// How long to wait for the remaining lookups after the first one succeeds.
 const FOR_OTHERS: Duration = Duration::from_millis(300);
 
-/// How long they are looked up in all: as long as a request may take.
+/// The timeout for all lookups, equal to the default request timeout.
 const LOOKUP_MAX: Duration = Duration::from_secs(10);
 
-/// Every socket address that the texts (`host:port`) stand for, in their order and without repetition.
+/// Resolves `host:port` strings to socket addresses, in order and without duplicates.
 ///
-/// One that does not resolve is passed over if another does; a profile often names more nodes than are up. All are looked up at the same time,
-/// and nobody waits for a name server that is silent.
+/// Lookups run concurrently. Once one succeeds, those that fail or are slow are skipped, because a profile
+/// often lists nodes that are down.
 pub async fn resolve(texts: &[String]) -> Result<Vec<SocketAddr>, ClientError> {
     resolve_within(texts, LOOKUP_MAX).await
 }
 
-/// The same, within so long.
+/// Like [`resolve`], with a custom timeout.
 pub(crate) async fn resolve_within(
     texts: &[String],
     limit: Duration,
@@ -58,7 +58,7 @@ pub(crate) async fn resolve_within(
     }
 }
 
-/// Whether a text is written as an address is, `host:port`; whether there is such a host is not asked.
+/// Whether `text` has the form `host:port`. Does not resolve the host.
 pub fn is_written_well(text: &str) -> bool {
     let Some((host, port)) = text.rsplit_once(':') else { return false };
     let is_in_brackets = host.starts_with('[') && host.ends_with(']');
@@ -67,7 +67,7 @@ pub fn is_written_well(text: &str) -> bool {
 }
 
 async fn resolve_one(text: &str) -> Result<Vec<SocketAddr>, ClientError> {
-    // What is an address already needs nobody to look it up.
+    // An IP address needs no DNS lookup.
     if let Ok(address) = text.parse() {
         return Ok(vec![address]);
     }

@@ -78,7 +78,7 @@ impl Administrator {
         self.first_of(addresses, change).await
     }
 
-    /// The same for a [`Command`], which needs nodes of release 0.3 or later.
+    /// Like [`Self::ask_first_of`], for a [`Command`]. Requires nodes of release 0.3 or later.
     pub async fn command(&self, addresses: &[SocketAddr], command: &Command) -> Result<Done, ClientError> {
         self.first_of(addresses, &Extension::new(command)).await
     }
@@ -106,7 +106,7 @@ impl Administrator {
     }
 }
 
-/// Whether another node may do what this one certainly did not.
+/// Whether the change was certainly not applied, and another node might accept it.
 fn is_for_another(wrong: &Wrong) -> bool {
     match wrong.failure() {
         Some(Failure::Waiting { .. } | Failure::Busy { .. } | Failure::Stopping { .. }) => true,

@@ -23,7 +23,7 @@ use crate::options::{GetOptions, PutOptions};
 use crate::request::call::{Call, Completed};
 use crate::types::any_type;
 
-/// A request ends with the value that reaches so many bytes.
+/// A batch request is full once its values reach this size.
 const VALUE_BYTES_MAX: usize = 1 << 20;
 
 /// One write of [`Client::write_batch`].
@@ -34,7 +34,7 @@ pub struct BatchWrite {
     pub bucket: Name,
     /// The key.
     pub key: Key,
-    /// The value; `None` deletes what the context saw.
+    /// The value, or `None` to delete the versions that the context covers.
     pub value: Option<Value>,
     /// As for [`Client::put`]. The shortest timeout applies to the whole batch.
     pub options: PutOptions,
@@ -52,7 +52,7 @@ impl BatchWrite {
     }
 }
 
-/// An item with what decides on its coordinator.
+/// A batch item with its routing information.
 struct Routed {
     token: Token,
     suits_any_owner: bool,
@@ -74,7 +74,7 @@ struct Group {
     bytes: usize,
 }
 
-/// What the items of one call share.
+/// State shared by the items of one call.
 struct Batch<'a> {
     client: &'a Client,
     map: &'a ClusterMap,
@@ -175,7 +175,7 @@ impl<'a> Batch<'a> {
         }
     }
 
-    /// Sends the items to their owners. `None` keeps the place of an invalid item.
+    /// Sends the items to their owners. `None` is a placeholder for an invalid item.
     async fn attempt(&self, items: Vec<Option<Routed>>) -> Vec<Attempted> {
         let mut attempts: Vec<_> = items.iter().map(|_| Attempted::default()).collect();
         let sent = join_all(self.groups(items).into_iter().map(|group| self.send(group))).await;

@@ -19,16 +19,16 @@ use tokio::time::{Instant, interval_at};
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
 use crate::look::{Answers, Observer};
 
-/// How long a node is waited for that others see down: long enough for one that has just come back.
+/// The timeout for a node that its peers report down. Long enough to reach one that has just restarted.
 const DOWN_MAX: Duration = Duration::from_millis(200);
 
-/// The same for one that has missed an answer.
+/// The timeout for a suspect node.
 const SUSPECT_MAX: Duration = Duration::from_secs(1);
 
-/// Between two looks at whether whoever is silent is seen to be gone.
+/// How often to recheck the liveness of nodes that have not responded yet.
 const LOOK_AGAIN: Duration = Duration::from_millis(200);
 
-/// How long a node may take to answer, by how it is seen, if one that is up may take so long.
+/// The request timeout for a node: `within`, or less if the node is suspect or down.
 pub fn patience(liveness: Option<Liveness>, within: Duration) -> Duration {
     match liveness {
         Some(Liveness::Down) => within.min(DOWN_MAX),
@@ -37,12 +37,12 @@ pub fn patience(liveness: Option<Liveness>, within: Duration) -> Duration {
     }
 }
 
-/// How a node is seen by whoever told this view; `None`: it is the one who told it, or is not known.
+/// A node's liveness according to `view`. `None` if the node is unknown or produced the view itself.
 pub fn liveness(view: &ClusterView, node: NodeId) -> Option<Liveness> {
     view.nodes.iter().find(|known| known.node == node).and_then(|known| known.liveness)
 }
 
-/// Where these nodes are, and how long each may take.
+/// Pairs each node's address with its [timeout](patience).
 pub fn each<'a>(
     nodes: impl IntoIterator<Item = &'a NodeView>,
     within: Duration,
@@ -51,7 +51,7 @@ pub fn each<'a>(
 }
 
 impl Observer {
-    /// What each of these answers within its own patience, in the order in which they were named.
+    /// Queries nodes concurrently, each with its own timeout. Returns the responses in input order.
     pub async fn ask_each(&self, asked: &[(SocketAddr, Duration)], look: &Look) -> Answers<Seen> {
         let ask = |&(address, within)| async move {
             (address, self.clone().with_timeout(within).ask(address, look.clone()).await)
@@ -59,7 +59,8 @@ impl Observer {
         join_all(asked.iter().map(ask)).await
     }
 
-    /// The same, of an answer of one kind; any other is strange.
+    /// Like [`Self::ask_each`], but converts each response with `read`. If that returns `None`, the result is
+    /// [`ClientError::Strange`].
     pub async fn each_of<T>(
         &self,
         asked: &[(SocketAddr, Duration)],
@@ -78,8 +79,9 @@ impl Observer {
             .collect()
     }
 
-    /// The status of each of these, each within its own patience. Whoever is silent while others answer is given up as soon
-    /// as these see that it is gone: somebody may have died a moment ago, and nobody knew yet.
+    /// Fetches the status of each node, with per-node timeouts.
+    ///
+    /// Stops waiting for a node once its peers report it down, since it may have failed just before the call.
     pub async fn status_of_each(&self, asked: &[(SocketAddr, Duration)]) -> Answers<NodeStatus> {
         let began = Instant::now();
         let (mut asking, mut answers) = (JoinSet::new(), BTreeMap::new());
@@ -116,7 +118,7 @@ impl Observer {
             .collect()
     }
 
-    /// How the cluster is now, as the first tells it that has answered.
+    /// Fetches the current cluster view from the first node that has responded.
     async fn view_of_one(
         &self,
         asked: &[(SocketAddr, Duration)],
@@ -141,11 +143,11 @@ fn silent(address: SocketAddr, since: Duration) -> ClientError {
     ClientError::NoNodeReachable { attempts: Attempts(vec![attempt]) }
 }
 
-/// What one node remembers.
+/// One node's telemetry history, or the error from fetching it.
 pub type Remembered = Result<Vec<Sample>, ClientError>;
 
 impl Observer {
-    /// How the repairs of each of these stand, each within its own patience.
+    /// Fetches the repair status of each node, with per-node timeouts.
     pub async fn repair_of_each(&self, asked: &[(SocketAddr, Duration)]) -> Answers<RepairStatus> {
         self.each_of(asked, &Look::Repair, |seen| match seen {
             Seen::Repair(repair) => Some(*repair),
@@ -154,7 +156,7 @@ impl Observer {
         .await
     }
 
-    /// Who each of these is, each within its own patience.
+    /// Fetches the identity of each node, with per-node timeouts.
     pub async fn whoami_of_each(&self, asked: &[(SocketAddr, Duration)]) -> Answers<Whoami> {
         self.each_of(asked, &Look::Whoami, |seen| match seen {
             Seen::Whoami(whoami) => Some(whoami),
@@ -163,7 +165,7 @@ impl Observer {
         .await
     }
 
-    /// What each of these takes in or gives up, each within its own patience.
+    /// Fetches the incoming and outgoing transfers of each node, with per-node timeouts.
     pub async fn transfers_of_each(&self, asked: &[(SocketAddr, Duration)]) -> Answers<Vec<Transfer>> {
         self.each_of(asked, &Look::Transfers, |seen| match seen {
             Seen::Transfers(transfers) => Some(transfers),
@@ -172,7 +174,7 @@ impl Observer {
         .await
     }
 
-    /// What each of these remembers since then, page by page, each within its own patience for a page.
+    /// Fetches each node's telemetry history from `since` on. A node's timeout applies to each page.
     pub async fn memory_of_each(&self, asked: &[(SocketAddr, Duration)], since: Since) -> Vec<Remembered> {
         let ask = |&(address, within)| async move {
             self.clone().with_timeout(within).memory(address, since).await
@@ -180,7 +182,7 @@ impl Observer {
         join_all(asked.iter().map(ask)).await
     }
 
-    /// Everything that a node remembers since then. A node that keeps on having more than it had is left in the end.
+    /// Fetches one node's telemetry history. The page count is capped, in case the node always reports more.
     async fn memory(&self, address: SocketAddr, mut since: Since) -> Remembered {
         const PAGES_MAX: usize = 64;
         let mut samples = Vec::new();
@@ -238,7 +240,7 @@ mod tests {
         }
     }
 
-    /// Whose only node is seen down.
+    /// A view whose only node is down.
     fn view_without(address: SocketAddr) -> ClusterView {
         let node = NodeView {
             node: NodeId(3),
@@ -291,7 +293,7 @@ mod tests {
             }
             _ => Some(Ok(Seen::Cluster(Box::new(view_without(told[2]))))),
         });
-        // Nobody would wait for so long.
+        // The test hangs unless this timeout is cut short.
         let asked: Vec<_> = at.iter().map(|address| (*address, Duration::from_hours(1))).collect();
         let answers = observer.status_of_each(&asked).await;
         assert_eq!(answers.iter().map(|(address, _)| *address).collect::<Vec<_>>(), at);

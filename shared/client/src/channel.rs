@@ -17,7 +17,7 @@ use crate::request::attempt::{is_known_unapplied, too_old};
 use crate::request::call::{deadline_after, verdict};
 use crate::settings::Settings;
 
-/// Links on one plane.
+/// A connection pool for one plane.
 #[derive(Debug, Clone)]
 pub(crate) struct Channel {
     plane: Plane,
@@ -26,22 +26,21 @@ pub(crate) struct Channel {
     pub(crate) timeout: Duration,
 }
 
-/// One question went wrong.
+/// A failed request to one node.
 pub(crate) struct Wrong {
     attempt: Attempt,
-    /// Whether it may have been carried out.
+    /// Whether the request may have been applied.
     maybe_done: bool,
-    /// Whether the node was reached.
     reached: bool,
 }
 
 impl Wrong {
-    /// An answer that is none, to a question that changes nothing.
+    /// An unexpected response to a read-only request.
     pub(crate) fn strange(attempt: Attempt) -> Self {
         Self { attempt, maybe_done: false, reached: true }
     }
 
-    /// What the node itself answered, if it did.
+    /// The error that the node returned, if any.
     pub(crate) fn failure(&self) -> Option<&Failure> {
         match &self.attempt.trouble {
             Trouble::Failure(failure) => Some(failure),
@@ -49,12 +48,11 @@ impl Wrong {
         }
     }
 
-    /// Whether it may have been carried out.
     pub(crate) fn may_be_done(&self) -> bool {
         self.maybe_done
     }
 
-    /// As an error of its own.
+    /// `changes` says whether the request modifies state, in which case its outcome may be unknown.
     pub(crate) fn into_error(self, changes: bool) -> ClientError {
         let attempts = Attempts(vec![self.attempt]);
         if changes && self.maybe_done {
@@ -63,7 +61,7 @@ impl Wrong {
         verdict(attempts, self.reached)
     }
 
-    /// Many of them as one error, for questions that change nothing.
+    /// Combines the failures of attempts that changed nothing.
     pub(crate) fn all_into_error(all: Vec<Self>) -> ClientError {
         let reached = all.iter().any(|wrong| wrong.reached);
         verdict(Attempts(all.into_iter().map(|wrong| wrong.attempt).collect()), reached)
@@ -87,19 +85,19 @@ impl Channel {
         Ok(Self { plane, pool: Pool::new(endpoint), seeds, timeout: settings.timeout })
     }
 
-    /// Says goodbye.
+    /// Closes all connections, waiting at most `limit` to notify the nodes.
     pub(crate) async fn close(&self, limit: Duration) {
         self.pool.endpoint().shutdown("done", limit).await;
     }
 
-    /// Whom the certificate speaks for that a node shows, and until when.
+    /// The subject and validity of the certificate that a node presents.
     pub(crate) async fn identity(&self, address: SocketAddr) -> Option<Identity> {
         let deadline = deadline_after(self.timeout);
         let connection = self.pool.connection(address, self.plane, deadline).await.ok()?;
         Some(connection.identity().clone())
     }
 
-    /// Asks one node. The answer is a result in itself: the node may refuse.
+    /// Sends a request to one node. Fails on a connection error or if the node rejects the request.
     pub(crate) async fn ask<Q: Serialize, A: DeserializeOwned>(
         &self,
         address: SocketAddr,

@@ -28,11 +28,11 @@ use crate::request::distance::Ranks;
 use crate::request::route::{self, Candidate};
 use crate::settings::Settings;
 
-/// How soon the next address is dialled as well before anything is known of the cluster.
+/// The delay before also dialling the next seed, while fetching the first cluster map.
 const FIRST_DIAL_MAX: Duration = Duration::from_millis(40);
 
-/// How long a request that is tried only once waits for its turn under overload. Without any wait, a caller that asks again at once would
-/// keep its thread from reading answers.
+/// How long a request without retries queues under overload. If it failed immediately, a caller that retries
+/// in a loop would keep its thread from reading responses.
 const IMPATIENT_WAIT: Duration = Duration::from_millis(2);
 
 /// A client for one cluster. Clones are cheap and share connections and the cluster map.
@@ -44,7 +44,7 @@ pub struct Client {
 #[derive(Debug)]
 struct Inner {
     dispatcher: Dispatcher,
-    /// Where the first map came from; asked again when no member of the map is there any more.
+    /// The seed addresses, used again if no member in the map is reachable.
     seeds: Vec<SocketAddr>,
     map: RwLock<Arc<ClusterMap>>,
     /// The newest cluster metadata version seen in any response.
@@ -69,7 +69,7 @@ impl Client {
     ) -> Result<Self, ClientError> {
         let seeds = resolve_within(addresses, settings.timeout).await?;
         let endpoint = Endpoint::dialer(credentials, settings.link.clone()).map_err(ClientError::Endpoint)?;
-        // Whoever is gone is found out with the first question, and nobody knows yet who that is.
+        // Any seed may be down, so fail over quickly.
         let hasty = Settings { dial_max: FIRST_DIAL_MAX.min(settings.dial_max), ..settings.clone() };
         let mut dispatcher = Dispatcher::new(Pool::new(endpoint), hasty);
         let deadline = deadline_after(settings.timeout);
@@ -151,7 +151,7 @@ impl Client {
         }
     }
 
-    /// A read as it is sent, and the map that knows where.
+    /// Validates and builds a get request, and returns it with the map for routing it.
     pub(crate) async fn get_of(
         &self,
         bucket: &Name,
@@ -179,10 +179,10 @@ impl Client {
         self.write(bucket, key, Some(value), None, options).await
     }
 
-    /// Writes an existing version again, as a restore does; `None` is a deletion.
+    /// Rewrites an existing version, as a restore does. A `value` of `None` writes a tombstone.
     ///
-    /// It replaces only what the context saw. Under last-writer-wins it keeps its original time, so it loses to newer writes. Nodes older
-    /// than release 0.3 treat it as an ordinary write.
+    /// It replaces only the versions that the context covers. Under last-writer-wins it keeps its original
+    /// timestamp, so it loses to newer writes. Nodes older than release 0.3 treat it as an ordinary write.
     pub async fn put_backdated(
         &self,
         bucket: &Name,
@@ -246,7 +246,7 @@ impl Client {
         }
     }
 
-    /// A write as it is sent, and the map that knows where.
+    /// Validates and builds a put request, and returns it with the map for routing it.
     pub(crate) async fn put_of(
         &self,
         bucket: &Name,
@@ -273,7 +273,7 @@ impl Client {
         Ok((map, put))
     }
 
-    /// The id of a bucket, and the map that knows it. A bucket that is not in the map may be newer than it.
+    /// Resolves a bucket name. Refreshes the map on a miss, because the bucket may be new.
     pub(crate) async fn bucket(&self, name: &Name) -> Result<(BucketId, Arc<ClusterMap>), ClientError> {
         let map = self.map();
         if let Some((id, _)) = map.bucket_named(name) {
@@ -340,7 +340,8 @@ impl Client {
         if self.dispatcher().settings.rounds_max > 1 { half } else { half.min(IMPATIENT_WAIT) }
     }
 
-    /// Asks these nodes one after the other, each only once the one before has said that it did nothing, or cannot be reached.
+    /// Tries the candidates sequentially. Moves on only if a node is unreachable or reports that it changed
+    /// nothing.
     pub(crate) async fn ask_in_turn(
         &self,
         map: &ClusterMap,
@@ -396,7 +397,7 @@ impl Client {
             tokio::spawn(async move {
                 if let Err(error) = inner.refresh(Some(from), Options::default()).await {
                     tracing::debug!(%error, "cannot refresh the cluster map");
-                    // The next reply tries again.
+                    // Let the next response trigger another refresh.
                     inner.newest_version.store(inner.version(), Relaxed);
                 }
             });
@@ -413,7 +414,7 @@ impl Inner {
         self.map.read().unwrap_or_else(PoisonError::into_inner).version
     }
 
-    /// Fetches the map if there is a newer one: from whoever spoke of it, else from any member, else from a seed.
+    /// Fetches a newer map, if there is one. Tries `first`, then the members, then the seeds.
     async fn refresh(&self, first: Option<Candidate>, options: Options) -> Result<(), ClientError> {
         let _only_one = self.refreshing.lock().await;
         let map = Arc::clone(&self.map.read().unwrap_or_else(PoisonError::into_inner));
@@ -454,7 +455,7 @@ async fn fetch_map(
     }
 }
 
-/// A new request: named once, dated once, for one round.
+/// Creates a single-round call with a fresh request id and timestamp.
 pub(crate) fn call(verb: Verb) -> Result<Call, ClientError> {
     Ok(Call::new(request_id()?, now_ms(), verb))
 }
@@ -465,12 +466,12 @@ pub(crate) fn request_id() -> Result<RequestId, ClientError> {
     Ok(RequestId::short(u128::from_be_bytes(id)))
 }
 
-/// A write has failed, but replicas may show an earlier attempt.
+/// Reports a failed write as having an unknown outcome, because an earlier attempt may have been applied.
 pub(crate) fn outcome_unknown(error: ClientError) -> ClientError {
     ClientError::OutcomeUnknown { attempts: error.into_attempts() }
 }
 
-/// Whether another node may do what this one certainly did not.
+/// Whether the request was certainly not applied, and another node might succeed.
 pub(crate) fn is_for_another(error: &ClientError) -> bool {
     match error {
         ClientError::NoNodeReachable { .. } => true,
@@ -485,7 +486,7 @@ pub(crate) fn in_ms(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// An answer that is to another question.
+/// The error for a response that does not match its request.
 pub(crate) fn strange(completed: &Completed) -> ClientError {
     let reason = "the response does not match the request".to_owned();
     ClientError::Strange { address: completed.from.address, reason }

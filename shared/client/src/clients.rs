@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use shared::wire::clients::{ClientErrors, ClientStats, ClientsReport};
 use shared::wire::slowlog::{SlowLogPage, SlowRequest};
 
-/// Each client once, with the highest current request rate first.
+/// Merges the reports by client, sorted by descending request rate.
 pub fn merge_clients<'a>(reports: impl IntoIterator<Item = &'a ClientsReport>) -> Vec<ClientStats> {
     let mut merged = BTreeMap::<_, ClientStats>::new();
     for client in reports.into_iter().flat_map(|report| &report.clients) {
@@ -19,7 +19,7 @@ pub fn merge_clients<'a>(reports: impl IntoIterator<Item = &'a ClientsReport>) -
     clients
 }
 
-/// Each combination of client, code, bucket and command once, with the highest recent count first.
+/// Merges error counts by client, code, bucket and command, sorted by descending recent count.
 pub fn merge_errors<'a>(reports: impl IntoIterator<Item = &'a ClientsReport>) -> Vec<ClientErrors> {
     let mut merged = BTreeMap::<_, ClientErrors>::new();
     for errors in reports.into_iter().flat_map(|report| &report.errors) {

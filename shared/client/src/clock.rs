@@ -1,4 +1,5 @@
-//! The clock that dates last-writer-wins writes: the local one, kept close to the cluster's.
+//! The timestamp source for last-writer-wins writes: the local clock, corrected if it is far from cluster
+//! time.
 
 use std::sync::atomic::AtomicI64;
 use std::sync::atomic::Ordering::Relaxed;
@@ -7,12 +8,12 @@ use std::time::{SystemTime, UNIX_EPOCH};
 /// A smaller difference may be network delay, and is not corrected.
 const SKEW_MAX_MS: u64 = 5_000;
 
-/// The local time, in milliseconds since 1970.
+/// The local time, in Unix milliseconds.
 pub(crate) fn now_ms() -> u64 {
     now_us() / 1_000
 }
 
-/// The same in microseconds.
+/// The local time, in Unix microseconds.
 pub(crate) fn now_us() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_micros()).unwrap_or(u64::MAX)

@@ -23,36 +23,36 @@ use crate::look::Observer;
 #[deprecated(note = "renamed to `NodeConflicts`")]
 pub type Told = NodeConflicts;
 
-/// A key that has siblings, as the nodes know it.
+/// A key with siblings, merged from the nodes' reports.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KnownConflict {
-    /// Where it lies.
+    /// The key's position on the ring.
     pub token: Token,
-    /// Its bucket.
+    /// The key's bucket.
     pub bucket: BucketId,
-    /// Which.
+    /// The key.
     pub key: Key,
-    /// What is said of it by whoever knows of most siblings, and of these by whoever knows of the newest.
+    /// The report with the most siblings. Ties go to the one with the newest sibling.
     pub note: ConflictNote,
-    /// Who knows of it, by the place in the list of nodes that were asked, and what each of them says.
+    /// Each node's report, with the node's index in the list of queried nodes.
     pub known: Vec<(usize, ConflictNote)>,
 }
 
-/// How one node's part went.
+/// The outcome of listing one node's conflicts.
 #[derive(Debug)]
 pub struct NodeConflicts {
-    /// Which node.
+    /// The node's address.
     pub address: SocketAddr,
-    /// In how many of its partitions it was not compared with the others since it started, so that it may not know of
-    /// every conflict; or why it did not tell everything.
+    /// The number of partitions that the node has not repaired since it started, in which it may miss
+    /// conflicts. An error if its listing is incomplete.
     pub uncompared: Result<u32, ClientError>,
 }
 
-/// Conflicts as they come. Dropping it stops the asking.
+/// A stream of keys with siblings. Dropping it cancels the outstanding requests.
 #[derive(Debug)]
 pub struct ConflictStream {
     nodes: Vec<Node>,
-    // Held so that the asking ends with the stream.
+    // Aborts the tasks on drop.
     _asking: JoinSet<()>,
 }
 
@@ -66,15 +66,15 @@ struct Node {
 }
 
 impl Observer {
-    /// Asks the conflict index of each of these nodes, page by page and all at the same time, for what fits.
+    /// Streams the matching keys from the conflict indexes of `nodes`, which are paged concurrently.
     ///
-    /// `asked.after` is where every one of them begins; `asked.limit` the size of a page.
+    /// Every node starts at `asked.after`, and `asked.limit` is the page size.
     pub fn conflicts_of_all(&self, nodes: &[SocketAddr], asked: &ConflictsAsked) -> ConflictStream {
         let observer = |address: &SocketAddr| (*address, self.clone());
         conflicts(nodes.iter().map(observer), asked)
     }
 
-    /// The same, each within its own patience for a page.
+    /// Like [`Self::conflicts_of_all`], with a per-node timeout for each page.
     pub fn conflicts_of_each(
         &self,
         nodes: &[(SocketAddr, Duration)],
@@ -91,7 +91,7 @@ fn conflicts(nodes: impl Iterator<Item = (SocketAddr, Observer)>, asked: &Confli
     let limit = asked.limit.clamp(1, CONFLICTS_PAGE_MAX);
     let nodes = nodes
         .map(|(address, observer)| {
-            // One page waits while another is looked at.
+            // Prefetch one page.
             let (sender, pages) = mpsc::channel(1);
             let asked = ConflictsAsked { limit, ..asked.clone() };
             asking.spawn(ask_one(observer, address, asked, sender));
@@ -116,7 +116,7 @@ async fn ask_one(
             }),
             Err(error) => Err(error),
         };
-        // A node that does not get any further would be asked for ever.
+        // Stop if the cursor does not advance, or this would loop forever.
         let next = page.as_ref().ok().and_then(|page| page.next.clone());
         let next = next.filter(|next| is_further(next, asked.after.as_ref()));
         if pages.send(page).await.is_err() || next.is_none() {
@@ -132,7 +132,7 @@ fn is_further(next: &(BucketId, Key), before: Option<&(BucketId, Key)>) -> bool 
 }
 
 impl ConflictStream {
-    /// The next key, in the order of the ring; `None`: that was all.
+    /// Returns the next key in token order, or `None` at the end.
     pub async fn next(&mut self) -> Option<KnownConflict> {
         for node in &mut self.nodes {
             node.fill().await;
@@ -151,7 +151,7 @@ impl ConflictStream {
         Some(next)
     }
 
-    /// How it went at each node, in the order in which they were named.
+    /// Ends the stream and returns each node's outcome, in input order.
     pub fn end(self) -> Vec<NodeConflicts> {
         self.nodes
             .into_iter()
@@ -160,7 +160,7 @@ impl ConflictStream {
     }
 }
 
-/// The note of more siblings, and of the newer ones where there are as many.
+/// Picks the note with more siblings, or with the newer sibling on a tie.
 fn fuller(one: ConflictNote, other: ConflictNote) -> ConflictNote {
     std::cmp::max_by_key(one, other, |note| (note.siblings, note.newest_ms))
 }
@@ -170,7 +170,7 @@ fn place((token, conflict): &(Token, Conflict)) -> (Token, BucketId, &Key) {
 }
 
 impl Node {
-    /// Waits until there is something to look at, or nothing will come any more.
+    /// Waits for a non-empty page or the end of the node's listing.
     async fn fill(&mut self) {
         while self.page.is_empty() && !self.is_over {
             match self.pages.recv().await {
@@ -211,14 +211,14 @@ mod tests {
         }
     }
 
-    /// Keys in the order of the ring.
+    /// Keys in token order.
     fn keys(count: usize) -> Vec<Key> {
         let mut keys: Vec<Key> = (0..count).map(|number| key(&format!("cart:{number}"))).collect();
         keys.sort_by_key(|key| Token::of(BUCKET, key));
         keys
     }
 
-    /// A page as a node makes it.
+    /// Builds a page as a node would.
     fn page(all: &[(Key, u32)], asked: &ConflictsAsked) -> ConflictsPage {
         let begin = asked.after.as_ref().map(|(bucket, key)| Token::of(*bucket, key));
         let left = all.iter().filter(|(key, _)| begin.is_none_or(|begin| Token::of(BUCKET, key) > begin));
@@ -260,7 +260,7 @@ mod tests {
             _ => None,
         });
         let observer = observer(&fixture).await;
-        // Pages of two, so that they end at different places.
+        // Small pages, so that the nodes' page boundaries differ.
         let asked = ConflictsAsked { limit: 2, ..ConflictsAsked::all() };
         let mut stream = observer.conflicts_of_all(observer.addresses(), &asked);
         let told = all(&mut stream).await;

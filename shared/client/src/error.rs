@@ -114,7 +114,7 @@ impl ClientError {
         }
     }
 
-    /// Whether something may have been changed.
+    /// Whether the failed request may have been applied.
     pub fn outcome(&self) -> Outcome {
         match self {
             Self::OutcomeUnknown { .. } => Outcome::Unknown,
@@ -167,7 +167,7 @@ impl ClientError {
         })
     }
 
-    /// Why, in one line.
+    /// A one-line explanation of the cause.
     pub fn cause(&self) -> Option<String> {
         match self {
             Self::BadAddress { reason, .. } | Self::Strange { reason, .. } => Some(reason.clone()),
@@ -181,7 +181,7 @@ impl ClientError {
         }
     }
 
-    /// What to try, in one line.
+    /// A one-line suggestion of what to try.
     pub fn hint(&self) -> Option<String> {
         let hint = match self {
             Self::UnknownBucket { near, known, .. } => return Some(buckets(near, known)),
@@ -285,7 +285,7 @@ impl fmt::Display for Trouble {
 /// A failed attempt on one node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Attempt {
-    /// Its name, or its address where the name is not known.
+    /// The node's name, or its address if the name is unknown.
     pub node: String,
     /// What went wrong.
     pub trouble: Trouble,
@@ -301,7 +301,7 @@ impl fmt::Display for Attempts {
         let mut told: Vec<String> = Vec::new();
         for Attempt { node, trouble } in &self.0 {
             let trouble = trouble.to_string();
-            // Links name the address that they go to.
+            // Connection errors already include the address.
             let line = if trouble.contains(node) { trouble } else { format!("{node}: {trouble}") };
             if !told.contains(&line) {
                 told.push(line);

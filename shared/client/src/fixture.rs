@@ -1,4 +1,4 @@
-//! A fixture for tests: nodes with real links on loopback that answer what the test tells them to.
+//! Mock nodes with scripted responses, over real loopback connections.
 
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
@@ -24,31 +24,30 @@ use crate::client::Client;
 use crate::sample;
 use crate::settings::Settings;
 
-/// What a node does with a request.
+/// A mock node's reaction to a request.
 pub(crate) enum Reply {
     Answer(Answer),
     Fail(Failure),
-    /// Is overloaded, and asks for a pause of so many milliseconds.
+    /// Reports overload, with a retry delay in milliseconds.
     Overloaded(u64),
-    /// Says nothing, for good.
+    /// Never responds.
     Silence,
-    /// Ends the connection.
+    /// Closes the connection.
     Hang,
-    /// Answers when another node is told to [`Reply::Release`].
+    /// Withholds the response until another node returns [`Reply::Release`].
     Hold(Answer),
-    /// Lets whoever holds answer, and says nothing itself.
+    /// Sends all withheld responses, and never responds itself.
     Release,
 }
 
 type Script = Box<dyn FnMut(&Request) -> Reply + Send>;
 
-/// What a node, counted from 0, answers on another plane; `None`: nothing.
+/// Handles status or admin requests, given the node's index. `None` sends no response.
 type Answering<Q, A> = Mutex<Box<dyn FnMut(usize, Q) -> Option<A> + Send>>;
 
-/// What all nodes share.
 pub(crate) struct Shared {
     pub(crate) map: Mutex<ClusterMap>,
-    /// What every response reports.
+    /// Reported in every response.
     pub(crate) farthest_rtt_ms: AtomicU32,
     scripts: Mutex<Vec<Script>>,
     heard: Mutex<Vec<(usize, Request)>>,
@@ -84,12 +83,12 @@ fn credentials(authority: &Authority, subject: &Subject) -> Credentials {
 }
 
 impl Fixture {
-    /// So many nodes that fail every request, and answer for the map.
+    /// Starts `count` nodes that serve the cluster map and fail all other requests.
     pub(crate) fn of(count: usize) -> Self {
         Self::speaking(Protocol::NEWEST, count)
     }
 
-    /// The same nodes of a release that speaks no newer protocol than this.
+    /// Like [`Self::of`], with nodes limited to `protocol_max`.
     pub(crate) fn speaking(protocol_max: Protocol, count: usize) -> Self {
         let authority =
             Authority::create(sample::CLUSTER, Window::days_from(Clock::system().now(), 1)).unwrap();
@@ -123,7 +122,7 @@ impl Fixture {
         Self { authority, shared, endpoints }
     }
 
-    /// From now on this is what the node (counted from 0) does.
+    /// Replaces the script of the node at this index.
     pub(crate) fn script(&self, node: usize, script: impl FnMut(&Request) -> Reply + Send + 'static) {
         self.shared.scripts.lock().unwrap()[node] = Box::new(script);
     }
@@ -134,12 +133,12 @@ impl Fixture {
         }
     }
 
-    /// Which nodes heard which requests, in their order; the map apart.
+    /// The requests received so far, in order, with the node's index. Excludes map requests.
     pub(crate) fn heard(&self) -> Vec<(usize, Request)> {
         self.shared.heard.lock().unwrap().clone()
     }
 
-    /// The owners of a key of the default bucket, counted from 0.
+    /// The indexes of the owners of a key in the default bucket.
     pub(crate) fn owners(&self, key: &Key) -> Vec<usize> {
         let map = self.shared.map.lock().unwrap();
         let number = |node: &NodeId| usize::try_from(node.0).unwrap() - 1;
@@ -158,13 +157,13 @@ impl Fixture {
         credentials(&self.authority, subject)
     }
 
-    /// A client that does not wait for long.
+    /// A client with the [`brisk`] settings.
     pub(crate) async fn client(&self) -> Client {
         Client::connect_with(&self.addresses(), &self.client_credentials(), brisk()).await.unwrap()
     }
 }
 
-/// Short pauses, so that tests are short; long deadlines, so that a busy machine changes nothing.
+/// Short back-off keeps tests fast, and long timeouts keep them stable on a busy machine.
 pub(crate) fn brisk() -> Settings {
     let millisecond = Duration::from_millis(1);
     Settings {
@@ -178,7 +177,7 @@ pub(crate) fn brisk() -> Settings {
     }
 }
 
-/// The same, soon asking the next node when one is silent.
+/// Like [`brisk`], but fails over quickly from an unresponsive node.
 pub(crate) fn hasty() -> Settings {
     let soon = Duration::from_millis(500);
     Settings { attempt_max: soon, dial_max: soon, quiet_max: soon, ..brisk() }
@@ -217,7 +216,7 @@ fn question<T: DeserializeOwned>(protocol: Protocol, payload: &[u8]) -> T {
 }
 
 impl Shared {
-    /// Answers a request; `true` if the connection is to end.
+    /// Handles a request. Returns whether to close the connection.
     fn request(&self, number: usize, request: &Request, responder: Responder) -> bool {
         if let Verb::Map { known_version } = request.verb {
             let map = self.map.lock().unwrap().clone();

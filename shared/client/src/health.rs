@@ -9,65 +9,65 @@ use shared::token::PartitionId;
 use shared::wire::cluster::PartitionView;
 use shared::wire::look::Liveness;
 
-/// How a node stands, for those who read and write.
+/// A node's availability for reads and writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Presence {
-    /// It answers.
+    /// The node serves reads and writes.
     Up,
-    /// It answers, and takes no more writes.
+    /// The node serves reads but rejects writes.
     Full,
-    /// It does not answer, or not to the other members.
+    /// The node does not respond, or is cut off from its peers.
     Down,
 }
 
-/// What is asked of a partition.
+/// Quorum requirements.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Demand {
-    /// Answers that a read waits for.
+    /// The read quorum.
     pub r: u8,
-    /// Replicas that a write waits for.
+    /// The write quorum.
     pub w: u8,
-    /// Whether only owners count, never fallbacks.
+    /// Whether the quorum is strict, so that fallback nodes do not count.
     pub strict: bool,
 }
 
-/// Whether one kind of request is served.
+/// The availability of reads or writes in a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Service {
-    /// By enough owners.
+    /// Enough owners are available.
     Owners,
-    /// Only because fallbacks stand in.
+    /// The quorum is met only with fallback nodes.
     Fallbacks,
-    /// It fails.
+    /// Requests fail.
     Refused,
 }
 
-/// How one partition stands.
+/// The availability of one partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PartitionHealth {
-    /// Which.
+    /// The partition.
     pub partition: PartitionId,
-    /// Whom readers ask.
+    /// The replicas that serve reads.
     pub owners: Vec<NodeId>,
-    /// Those of them who do not answer.
+    /// Owners that are down.
     pub missing: Vec<NodeId>,
-    /// Those who answer, and nothing that they say counts: they lost what they held of it, and are not refilled yet.
+    /// Owners that are rebuilding after data loss. Their responses do not count towards R.
     pub lacking: Vec<NodeId>,
-    /// Those who answer, and take no writes.
+    /// Owners that are up but reject writes.
     pub full: Vec<NodeId>,
-    /// Reads.
+    /// Read availability.
     pub reads: Service,
-    /// Writes.
+    /// Write availability.
     pub writes: Service,
 }
 
 impl PartitionHealth {
-    /// How many of its owners answer, and have it.
+    /// The number of owners that are up and have the data.
     pub fn live(&self) -> usize {
         self.owners.len().saturating_sub(self.missing.len() + self.lacking.len())
     }
 
-    /// Whether nothing is missing.
+    /// Whether all owners are live, and they meet both quorums without fallbacks.
     pub fn is_whole(&self) -> bool {
         self.live() == self.owners.len() && self.reads == Service::Owners && self.writes == Service::Owners
     }
@@ -109,7 +109,8 @@ impl Quorums {
         len.and_then(|len| self.cluster.resized(len).ok()).unwrap_or(self.cluster)
     }
 
-    /// What a demand requires of a list. The cluster's R and W follow the list's length; other numbers do not.
+    /// Adapts quorum requirements to a replica list. The cluster's R and W scale with its length; other
+    /// values are only capped.
     pub fn demand_of(self, list: &[NodeId], demand: Demand) -> Demand {
         let (cluster, own) = (self.cluster, self.of(list));
         let convert = |count: u8, default: fn(Quorum) -> u8| {
@@ -118,7 +119,7 @@ impl Quorums {
         Demand { r: convert(demand.r, Quorum::r), w: convert(demand.w, Quorum::w), ..demand }
     }
 
-    /// Like [`partitions`], but judges each list by its own quorum.
+    /// Like [`partitions`], but evaluates each list with its own quorum.
     pub fn partitions(
         self,
         ring: &[PartitionView],
@@ -131,8 +132,9 @@ impl Quorums {
     }
 }
 
-/// How every partition stands if all lists have the same quorum. `members` are all nodes that may stand in for others; `lacks` says whether a node lost what it
-/// held of a partition.
+/// The health of every partition, assuming that all replica lists have the same quorum.
+///
+/// `members` are the possible fallbacks. `lacks` says whether a node has lost its data for a partition.
 pub fn partitions(
     ring: &[PartitionView],
     members: &[NodeId],
@@ -181,14 +183,14 @@ fn judge(
     ring.iter().enumerate().map(of).collect()
 }
 
-/// Whether a member that answers here is out of the others' reach: all of those who say how they see it have given it up. `seen` is
-/// how each of them does.
+/// Whether a member is cut off from its peers: `seen` has its liveness according to each of them, is not
+/// empty, and is all `Down`.
 pub fn is_cut_off(seen: impl IntoIterator<Item = Liveness>) -> bool {
     let mut seen = seen.into_iter().peekable();
     seen.peek().is_some() && seen.all(|liveness| liveness == Liveness::Down)
 }
 
-/// Each owner that is absent may have one fallback in its place.
+/// Each unavailable owner can be replaced by one fallback.
 fn writes(list: &[NodeId], takes: impl Fn(&NodeId) -> bool, fallbacks: usize, demand: Demand) -> Service {
     let live = list.iter().filter(|node| takes(node)).count();
     let standing_in = fallbacks.min(list.len() - live);

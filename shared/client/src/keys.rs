@@ -27,16 +27,16 @@ pub use records::{Record, RecordCursor};
 /// The first page is short, for callers who want only a few keys.
 const FIRST_PAGE_KEYS: u32 = 256;
 
-/// Pages that wait to be taken, before nothing more is asked for.
+/// Maximum number of buffered pages. The scan pauses while the buffer is full.
 const PAGES_WAITING_MAX: usize = 2;
 
-/// A partition whose keys could not be listed, or not all of them.
+/// A partition whose keys could not be listed completely.
 #[derive(Debug, thiserror::Error)]
 #[error("partition {partition} cannot be listed: {error}")]
 pub struct PartitionMissing {
-    /// Which one.
+    /// The partition.
     pub partition: PartitionId,
-    /// Why.
+    /// The cause of the failure.
     pub error: ClientError,
 }
 
@@ -47,7 +47,7 @@ type Page = Result<Vec<Key>, PartitionMissing>;
 pub struct KeyStream {
     pages: mpsc::Receiver<Page>,
     page: VecDeque<Key>,
-    // Held so that the asking ends with the stream.
+    // Aborts the task on drop.
     _asking: JoinSet<()>,
 }
 
@@ -89,9 +89,9 @@ pub struct ScanOptions {
     pub after: Option<Key>,
     /// Only keys of this partition.
     pub partition: Option<PartitionId>,
-    /// How many owners of each partition must answer; `None`: the bucket's R, then the cluster's.
+    /// The read quorum for each partition. Defaults to the bucket's R, then the cluster's.
     pub r: Option<u8>,
-    /// How long one page may take, with its retries.
+    /// The timeout for each page, including retries.
     pub timeout: Option<Duration>,
 }
 

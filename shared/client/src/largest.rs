@@ -24,7 +24,7 @@ pub struct LargestKeys {
     pub keys: Vec<KeySize>,
     /// How many partitions were read to their end.
     pub partitions_read: u32,
-    /// Why some were not.
+    /// The first error, if some partitions could not be read.
     pub error: Option<ClientError>,
 }
 

@@ -129,7 +129,7 @@ pub use shared::wire::rpc::Origin;
 pub use {conflicts::Told, look::Looker};
 pub use {dynamo_transport as transport, shared};
 
-/// What the README shows to application programmers compiles.
+/// Compiles the README's examples as doctests.
 #[cfg(doctest)]
 #[doc = include_str!("../../../README.md")]
 struct Readme;

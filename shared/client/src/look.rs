@@ -27,26 +27,26 @@ use crate::error::{Attempt, ClientError, Trouble};
 use crate::profile::Profile;
 use crate::settings::Settings;
 
-/// How long whoever is slower than the first to answer may still say that they know of something newer.
+/// How long to wait after the first response, in case a slower node has newer metadata.
 const GRACE: Duration = Duration::from_millis(250);
 
-/// A node that is silent for so long has the next one asked as well; it is still listened to.
+/// How long to wait for a node before also querying the next. The first request stays open.
 const NEXT_AFTER: Duration = Duration::from_secs(1);
 
 /// The name of [`Observer`] in release 0.1.
 #[deprecated(note = "renamed to `Observer`")]
 pub type Looker = Observer;
 
-/// Asks nodes about themselves and the cluster; read-only. Cheap to clone.
+/// A read-only client for node and cluster status. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Observer {
     channel: Channel,
 }
 
-/// Takes from an answer what was asked for.
+/// Extracts the expected variant from a response.
 type Read<T> = fn((SocketAddr, Result<Seen, Wrong>)) -> Result<T, Wrong>;
 
-/// What each of several nodes answered, in the order in which they were named.
+/// The result from each of several nodes, in input order.
 pub type Answers<T> = Vec<(SocketAddr, Result<T, ClientError>)>;
 
 impl Observer {
@@ -116,7 +116,7 @@ impl Observer {
         self.look(address, look).await.1.map_err(|wrong| wrong.into_error(false))
     }
 
-    /// What a node answers to a query. Nodes before release 0.3 are not asked, and the result is an error.
+    /// Sends a [`Query`] to one node. Fails without sending it if the node is older than release 0.3.
     pub async fn query(&self, address: SocketAddr, query: &Query) -> Result<Report, ClientError> {
         let answer = self.channel.ask(address, &Extension::new(query), self.channel.timeout).await;
         answer.map_err(|wrong| wrong.into_error(false))
@@ -233,7 +233,7 @@ impl Observer {
         self.first_of(addresses, &Look::Plan { changes }, plan).await
     }
 
-    /// The same, with an optional replication factor in place of the staged one. That needs protocol 3.
+    /// Like [`Self::plan_of_any`], but can override the staged replication factor, which requires protocol 3.
     pub async fn preview_of_any(
         &self,
         addresses: &[SocketAddr],
@@ -334,7 +334,8 @@ impl Observer {
     }
 }
 
-/// Asks the nodes in turn, the next when one fails or is slow, and returns the first answer or final refusal.
+/// Queries the nodes in order, moving on when one fails or is slow. Returns the first success or permanent
+/// error.
 async fn first_answer<T, F>(addresses: &[SocketAddr], ask: impl Fn(SocketAddr) -> F) -> Result<T, ClientError>
 where
     T: Send + 'static,
@@ -357,7 +358,7 @@ where
     }
 }
 
-/// Who waits is heard by one member first: it is in the view as soon as anybody has heard it.
+/// Adds the pending nodes of `other` to `view`, because at first only one member knows of a new node.
 fn with_newcomers(mut view: ClusterView, other: ClusterView) -> ClusterView {
     let is_news = |node: &NodeView| {
         node.status == Status::Waiting && view.nodes.iter().all(|known| known.node != node.node)
@@ -456,7 +457,7 @@ fn quarantine((address, seen): (SocketAddr, Result<Seen, Wrong>)) -> Result<Quar
     }
 }
 
-/// Whether another node would say the same: this one answered, and not because of how it is itself.
+/// Whether a node returned an error that any other node would return too.
 fn is_final(wrong: &Wrong) -> bool {
     wrong.failure().is_some_and(|failure| !failure.is_worth_retrying())
 }

@@ -2,12 +2,13 @@
 
 use shared::id::Name;
 
-/// At most three, the most similar first: a third of the letters may be wrong.
+/// Up to three names that resemble `typed`, the closest first. The edit distance may be up to a third of its
+/// length.
 pub fn near<'a>(typed: &str, known: impl IntoIterator<Item = &'a Name>) -> Vec<Name> {
     nearest(typed, known, |name| name.as_str()).into_iter().cloned().collect()
 }
 
-/// The same among any texts.
+/// Like [`near`], for arbitrary strings.
 pub fn near_text(typed: &str, known: impl IntoIterator<Item = String>) -> Vec<String> {
     let mut near = nearest(typed, known, String::as_str);
     near.dedup();
@@ -25,9 +26,9 @@ fn nearest<T: Ord>(typed: &str, known: impl IntoIterator<Item = T>, text: impl F
     found.into_iter().take(3).map(|(_, known)| known).collect()
 }
 
-/// A name like one that is taken, which nobody has.
+/// Suggests a name that resembles `taken` and is not in `known`.
 pub fn free_name(taken: &Name, known: &[&Name]) -> Name {
-    // Names have 63 letters at most.
+    // Leave room for the suffix within the limit of 63 characters.
     let stem: String = taken.as_str().chars().take(50).collect();
     let names = ('b'..='z').map(String::from).chain((2_u32..).map(|number| format!("-{number}")));
     let mut free = names.filter_map(|end| format!("{stem}{end}").parse::<Name>().ok());

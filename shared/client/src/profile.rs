@@ -38,10 +38,10 @@ use crate::error::ClientError;
 use crate::findings::Adjustments;
 use crate::request::call::failed;
 
-/// The environment variable that names another file of profiles.
+/// The environment variable that overrides the path of the profiles file.
 pub const CONFIG_VARIABLE: &str = "DYNAMO_CONFIG";
 
-/// The environment variable that names another profile than the current one.
+/// The environment variable that overrides the current profile.
 pub const PROFILE_VARIABLE: &str = "DYNAMO_PROFILE";
 
 /// The environment variable that names the zone whose nodes a client prefers.
@@ -64,21 +64,21 @@ pub enum ProfileError {
     /// The file cannot be read or written.
     #[error("cannot {verb} {}: {source}", .path.display())]
     File {
-        /// What was tried.
+        /// The failed action: `read` or `write`.
         verb: &'static str,
-        /// Which file.
+        /// The profiles file.
         path: PathBuf,
-        /// What the operating system said.
+        /// The I/O error.
         source: io::Error,
     },
     /// The file is invalid.
     #[error("{}, {place}: {reason}", .path.display())]
     Malformed {
-        /// Which file.
+        /// The profiles file.
         path: PathBuf,
-        /// Line and column, as far as they are known.
+        /// The line and column, if known.
         place: String,
-        /// What is wrong there.
+        /// The parser's error message.
         reason: String,
     },
     /// The profile name in the environment is invalid.
@@ -87,9 +87,9 @@ pub enum ProfileError {
     /// No profile is selected.
     #[error("{}", nobody_said(.path, *.is_there))]
     NoneCurrent {
-        /// Which file.
+        /// The profiles file.
         path: PathBuf,
-        /// Whether there is such a file.
+        /// Whether the file exists.
         is_there: bool,
         /// The available profiles.
         names: Vec<Name>,
@@ -97,19 +97,19 @@ pub enum ProfileError {
     /// No profile has that name.
     #[error("profile `{name}` not found in {}{}", .path.display(), known(.names))]
     Unknown {
-        /// What was asked for.
+        /// The requested name.
         name: Name,
-        /// Which file.
+        /// The profiles file.
         path: PathBuf,
         /// The available profiles.
         names: Vec<Name>,
     },
-    /// The profile has no certificate that may do this.
+    /// The profile has no certificate with a suitable role.
     #[error("the profile has no certificate for {wanted}: the role must be {}", spelled(.roles))]
     NoCertificate {
-        /// What is to be done.
+        /// A description of the attempted action.
         wanted: &'static str,
-        /// Whose certificate would do.
+        /// The roles that permit it.
         roles: &'static [Role],
     },
     /// The profile's credentials cannot be used.
@@ -195,7 +195,7 @@ impl Profile {
         }
     }
 
-    /// With every path absolute, `folder` being what they are relative to; `~` is whose home it is everywhere.
+    /// Resolves all paths against `folder`, and expands a leading `~` to the home directory.
     fn within(mut self, folder: &Path) -> Self {
         let absolute = |path: &Path| match (path.strip_prefix("~"), std::env::home_dir()) {
             (Ok(below), Some(home)) if !folder.join("~").exists() => home.join(below),
@@ -210,7 +210,7 @@ impl Profile {
     }
 }
 
-/// The file, as it stands on the disk.
+/// The schema of the profiles file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Contents {
@@ -226,7 +226,7 @@ struct Contents {
 pub struct Profiles {
     path: PathBuf,
     contents: Contents,
-    /// The file as it was read, and what that says.
+    /// The original text and its parsed form, against which `save` computes its edits.
     text: String,
     read: Contents,
 }
@@ -249,7 +249,7 @@ impl Profiles {
         Ok(base.config_dir().join("dynamo").join("config.toml"))
     }
 
-    /// Reads a file, or [`Profiles::default_path`]. A file that is not there has no profiles.
+    /// Loads a file, by default [`Profiles::default_path`]. A missing file is treated as empty.
     pub fn load(path: Option<&Path>) -> Result<Self, ProfileError> {
         let path = path.map_or_else(Self::default_path, |path| Ok(path.to_owned()))?;
         match files::read_text(&path) {
@@ -278,17 +278,17 @@ impl Profiles {
         let failed = |source| ProfileError::File { verb: "write", path: self.path.clone(), source };
         let text = edit::changed(&self.text, &self.read, &self.contents)
             .map_err(|error| failed(io::Error::other(error)))?;
-        // Where the file is a link, what it points to is written.
+        // Follow a symlink instead of replacing it.
         let target = fs::canonicalize(&self.path).unwrap_or_else(|_| self.path.clone());
         write_whole(&target, &edit::as_it_was_saved(&target, text)).map_err(failed)
     }
 
-    /// The file.
+    /// The path of the profiles file.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// The name of the profile that the file says is current.
+    /// The name of the file's current profile.
     pub fn current(&self) -> Option<&Name> {
         self.contents.current.as_ref()
     }
@@ -307,7 +307,8 @@ impl Profiles {
         Ok(())
     }
 
-    /// Adds a profile, or replaces the one of that name except for its zone. The first one is current from then on.
+    /// Adds a profile, or replaces an existing one and keeps its zone. It becomes current if no other profile
+    /// is.
     pub fn set(&mut self, name: Name, profile: Profile) {
         self.contents.current.get_or_insert_with(|| name.clone());
         let zone = self.contents.profile.remove(&name).and_then(|entry| entry.zone);
@@ -320,7 +321,7 @@ impl Profiles {
         zone_from_environment().ok().flatten().or_else(|| self.contents.profile.get(name)?.zone.clone())
     }
 
-    /// Takes a profile out. If it was the current one, none is current from then on.
+    /// Removes a profile. If it was current, no profile is current afterwards.
     pub fn remove(&mut self, name: &Name) -> Result<(), ProfileError> {
         if self.contents.profile.remove(name).is_none() {
             return Err(self.unknown(name.clone()));
@@ -329,7 +330,7 @@ impl Profiles {
         Ok(())
     }
 
-    /// The profile of that name, its paths absolute.
+    /// Looks up a profile by name, with its paths resolved.
     pub fn get(&self, name: &Name) -> Result<Profile, ProfileError> {
         match self.contents.profile.get(name) {
             Some(entry) => Ok(entry.profile.clone().within(self.folder())),
@@ -337,7 +338,7 @@ impl Profiles {
         }
     }
 
-    /// The profile to use: the one asked for, else the one that `DYNAMO_PROFILE` names, else the current one.
+    /// Selects a profile: the given name, else `DYNAMO_PROFILE`, else the current one.
     pub fn choose(&self, asked_for: Option<&Name>) -> Result<(Name, Profile), ProfileError> {
         let name = match (asked_for, std::env::var(PROFILE_VARIABLE)) {
             (Some(name), _) => name.clone(),
@@ -348,7 +349,7 @@ impl Profiles {
         Ok((name, profile))
     }
 
-    /// Every profile by name, its paths absolute.
+    /// All profiles in name order, with their paths resolved.
     pub fn iter(&self) -> impl Iterator<Item = (&Name, Profile)> {
         let folder = self.folder();
         self.contents.profile.iter().map(move |(name, entry)| (name, entry.profile.clone().within(folder)))
@@ -379,7 +380,7 @@ fn place(text: &str, at: usize) -> String {
     format!("line {line}, column {column}")
 }
 
-/// The text goes to a second file first, is synced, and then takes the name: a crash leaves the old file or the new.
+/// Writes, syncs and renames a temporary file, so that a crash leaves either the old contents or the new.
 fn write_whole(path: &Path, text: &str) -> io::Result<()> {
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
@@ -395,7 +396,7 @@ fn write_whole(path: &Path, text: &str) -> io::Result<()> {
         .and_then(|mut file| file.write_all(text.as_bytes()).and_then(|()| file.sync_all()))
         .and_then(|()| fs::rename(&beside, path));
     if written.is_err() {
-        // The first failure is the one to report; what is left beside harms nobody.
+        // Report the original error. A leftover temporary file is harmless.
         let _ = fs::remove_file(&beside);
     }
     written?;
@@ -427,7 +428,7 @@ mod tests {
         }
     }
 
-    /// The file is a person's, and may have been saved by any editor.
+    /// Users edit this file, with any editor.
     #[test]
     fn a_change_leaves_every_other_byte_of_the_file() {
         const FILE: &str = "# my notes\ncurrent = 'one' # for now\n\n[thresholds]\nhints-age = \"1h30m\"\n\n\

@@ -1,4 +1,4 @@
-//! A cluster for tests: members on the given ports of loopback, N=3 where there are so many, Q=8.
+//! A cluster map for tests: members on loopback ports, N up to 3, and Q=8.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -9,13 +9,12 @@ use shared::map::{Bucket, ClusterMap, Member};
 use shared::quorum::Quorum;
 use shared::token::Partitions;
 
-/// The cluster of every test.
 pub(crate) const CLUSTER: ClusterId = ClusterId(0xc1);
 
 /// The bucket `default`.
 pub(crate) const BUCKET: BucketId = BucketId(0xb0);
 
-/// Nodes `n1`, `n2`, …; partition p begins with the p-th of them, around and around.
+/// The nodes are `n1`, `n2` and so on. The first owners of the partitions are assigned round-robin.
 pub(crate) fn map(ports: &[u16]) -> ClusterMap {
     let nodes: Vec<NodeId> = (1..=ports.len() as u64).map(NodeId).collect();
     let n = nodes.len().min(3);

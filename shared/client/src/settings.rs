@@ -50,7 +50,7 @@ impl Default for Settings {
             avoid_max: Duration::from_secs(15),
             spare_for: Duration::from_secs(5),
             link: dynamo_transport::Settings {
-                // A person waits: nodes that are up answer a handshake within a round trip or two.
+                // Fail fast for interactive use: a live node completes a handshake in one or two round trips.
                 handshake_timeout: Duration::from_secs(3),
                 ..dynamo_transport::Settings::default()
             },
@@ -61,16 +61,16 @@ impl Default for Settings {
 /// How long one attempt may take before the next node is also tried.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct AttemptTimeouts {
-    /// Until a connection stands.
+    /// Until the connection is established.
     pub(crate) to_dial: Duration,
-    /// Between two packets of any kind, once the request was sent.
+    /// Between any two received packets, once the request is sent.
     pub(crate) in_silence: Duration,
-    /// In all.
+    /// For the whole attempt.
     pub(crate) to_answer: Duration,
 }
 
 impl Settings {
-    /// How long one node may take before the next is asked as well, with so much time left.
+    /// The failover timeouts of one attempt, given the time left until the deadline.
     pub(crate) fn timeouts(&self, left: Duration, round_trip: Duration) -> AttemptTimeouts {
         let stretched = |timeout: Duration| timeout.saturating_add(round_trip * ROUND_TRIPS_MAX);
         let to_answer = stretched(self.attempt_max).min(left / 3);
@@ -81,7 +81,7 @@ impl Settings {
         }
     }
 
-    /// The pause before a round, counted from 1.
+    /// The back-off before a round. Rounds start at 1.
     pub(crate) fn pause_before(&self, round: u32) -> Duration {
         self.pause_min.saturating_mul(1 << round.saturating_sub(2).min(8))
     }

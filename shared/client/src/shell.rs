@@ -1,12 +1,12 @@
 //! POSIX shell quoting for suggested commands, so that a file name or key cannot break them or inject a
 //! command.
 
-/// A word as a shell takes it for one.
+/// Quotes a string, if necessary, so that a shell treats it as a single argument.
 pub fn quoted(word: &str) -> String {
     if is_plain(word) { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
 }
 
-/// Text with its control characters escaped, so that a terminal shows them and does not obey them.
+/// Escapes control characters, so that a terminal displays them instead of interpreting them.
 pub fn printable(text: &str) -> String {
     text.chars()
         .map(
@@ -15,7 +15,7 @@ pub fn printable(text: &str) -> String {
         .collect()
 }
 
-/// Whether every shell takes a word as it stands, and every program as something else than an option.
+/// Whether a string needs no quoting in any shell, and cannot be mistaken for an option.
 pub fn is_plain(word: &str) -> bool {
     let is_sign = |letter: char| letter.is_ascii_alphanumeric() || "/._-+:@%,=".contains(letter);
     let is_first = |letter: char| letter.is_ascii_alphanumeric() || "/.".contains(letter);

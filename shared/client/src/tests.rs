@@ -1,4 +1,4 @@
-//! The client against nodes that answer as each story needs it.
+//! Client tests against scripted mock nodes.
 
 mod batches;
 mod conditional;
@@ -127,7 +127,7 @@ async fn a_put_is_vouched_for_only_if_it_was_sent_once_and_has_succeeded() {
     assert_eq!(vouched, [vec![], vec![ids[0]], vec![], vec![], vec![ids[3]]]);
 }
 
-/// Makes a put that the first owner answers only once the second was asked.
+/// Runs a put to which the first owner responds only after the second has received it.
 async fn put_past_a_slow_owner(fixture: &Fixture) -> (Client, Vec<usize>) {
     let owners = fixture.owners(&key("cart"));
     fixture.script(owners[0], |_| Reply::Hold(written(1)));
@@ -244,8 +244,8 @@ async fn a_slow_owner_is_still_listened_to_while_the_next_is_asked() {
     assert_eq!(nodes(&fixture.heard())[..2], owners[..2]);
 }
 
-/// One node had been killed, and the two that were left said for a moment that they were too few. The client waited for the
-/// dead one, to the end of its time, without asking the others again.
+/// One owner is dead, and the other two briefly fail to reach quorum. The client must retry them instead of
+/// waiting for the dead one until the deadline.
 #[tokio::test]
 async fn a_silent_owner_does_not_keep_the_others_from_being_asked_again() {
     let fixture = Fixture::of(3);
@@ -264,7 +264,7 @@ async fn a_silent_owner_does_not_keep_the_others_from_being_asked_again() {
     assert_eq!(nodes(&fixture.heard()), [owners[0], owners[1], owners[2], owners[1]]);
 }
 
-/// A node that was frozen confirmed nothing any more, and still had a whole second to answer.
+/// A frozen node acknowledges no packets, so the client must fail over before the attempt timeout.
 #[tokio::test]
 async fn a_node_that_is_not_heard_at_all_has_less_time_than_one_that_is_slow() {
     let fixture = Fixture::of(3);
@@ -481,7 +481,7 @@ async fn an_onlooker_hears_who_answers_and_who_is_silent_in_order() {
     let observer = Observer::connect_with(&fixture.addresses(), &operator, &brisk()).await.unwrap();
     let error = observer.find_map().await.unwrap_err();
     assert_eq!(error.code(), "waiting");
-    // Everybody is connected by now; only the silent one takes its time.
+    // Open all connections first, so that only the unresponsive node hits the short timeout.
     assert_eq!(observer.map_of_all(observer.addresses()).await.len(), 3);
     let observer = observer.with_timeout(Duration::from_secs(1));
     let answers = observer.whoami_of_all(observer.addresses()).await;
@@ -527,7 +527,7 @@ async fn what_an_older_node_has_no_words_for_is_not_asked_of_it_and_everything_e
     let address = fixture.addresses()[0].parse().unwrap();
     let root = fixture.credentials(&Subject::Admin("root".parse().unwrap()));
     let observer = Observer::connect_with(&fixture.addresses(), &root, &brisk()).await.unwrap();
-    // It says nothing of what came later, whatever it would say to others.
+    // Fields of later protocols are not sent, although the mock sets them.
     assert_eq!(observer.whoami(address).await.unwrap().speaks, Protocol::FIRST);
 
     let admin = Administrator::connect_with(&fixture.addresses(), &root, &brisk()).await.unwrap();
@@ -541,7 +541,7 @@ async fn what_an_older_node_has_no_words_for_is_not_asked_of_it_and_everything_e
 async fn a_read_is_hedged_when_a_node_that_was_fast_falls_silent() {
     let fixture = Fixture::of(3);
     fixture.script_all(|_| Reply::Answer(got(&["milk"])));
-    // Nothing but a hedge would end this patience.
+    // With these timeouts, only a hedge can complete the read.
     let day = Duration::from_hours(24);
     let patient = Settings { timeout: day, attempt_max: day, quiet_max: day, ..brisk() };
     let client =

@@ -10,15 +10,15 @@ use shared::wire::repair::ComparisonPurpose;
 use shared::wire::rpc::FAR_RTT_US;
 use shared::wire::telemetry::{Histogram, StateSample};
 
-/// What is known about one member.
+/// One member's input to a [`Topology`].
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Observation<'a> {
-    /// Its id.
+    /// The node id.
     pub node: NodeId,
-    /// Its name.
+    /// The node name.
     pub name: &'a Name,
-    /// Its zone.
+    /// The node's zone.
     pub zone: &'a Name,
     /// Whether it serves requests.
     pub is_up: bool,
@@ -56,13 +56,13 @@ pub struct Topology {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Zone {
-    /// Its name.
+    /// The zone name.
     pub name: String,
     /// The names of its members.
     pub nodes: Vec<String>,
-    /// How many of them serve requests.
+    /// The number of members that serve requests.
     pub nodes_up: usize,
-    /// Hints that wait for its members, on any node.
+    /// Pending hints for the zone's members, summed over all nodes.
     pub hints: u64,
 }
 
@@ -95,11 +95,11 @@ pub struct ZoneLink {
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum LinkState {
-    /// None.
+    /// No connection works.
     Down,
-    /// Some.
+    /// Some connections work.
     Partial,
-    /// All.
+    /// All connections work.
     Up,
 }
 
@@ -227,7 +227,7 @@ impl Topology {
         }
     }
 
-    /// How much longer than their distance a round trip between the zones of two nodes takes now.
+    /// The current round-trip time between two nodes' zones, minus their base distance.
     pub(crate) fn queueing_us(&self, from: NodeId, to: NodeId) -> Option<u64> {
         let rtt_us = self.rtts_us.get(&(*self.zone_of.get(&from)?, *self.zone_of.get(&to)?))?;
         Some(rtt_us.saturating_sub(self.distance_us(from, to)?))

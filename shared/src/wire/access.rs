@@ -1,41 +1,41 @@
-//! Access tokens: how applications without a certificate are let in over HTTP and the Redis protocol.
+//! Access tokens, which authenticate HTTP and Redis clients that have no certificate.
 
 use serde::{Deserialize, Serialize};
 
 use crate::id::Name;
 
-/// What every secret begins with, so that scanners find one that has leaked.
+/// The prefix of every token secret, so that secret scanners can detect leaks.
 pub const SECRET_PREFIX: &str = "dyn_";
 
-/// The hash of a secret. The secret itself is kept nowhere.
+/// The hash of a token secret. The secret itself is never stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct SecretHash([u8; 32]);
 
 impl SecretHash {
-    /// A secret has 256 random bits, so a fast hash without salt is enough.
+    /// Hashes a secret. It has 256 random bits, so a fast, unsalted hash is sufficient.
     pub fn of(secret: &[u8]) -> Self {
         Self(blake3::derive_key("dynamo access token", secret))
     }
 }
 
-/// What the holder of a token may do.
+/// The permissions of a token.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Grant {
     /// The token's name.
     pub name: Name,
-    /// The buckets that it may use; empty: all.
+    /// The buckets that the token can access. Empty means all.
     pub buckets: Vec<Name>,
-    /// Whether it may only read.
+    /// Whether the token is read-only.
     pub is_read_only: bool,
 }
 
-/// A token that was issued, without its secret.
+/// An issued token, without its secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AccessToken {
-    /// What it allows.
+    /// The token's name and permissions.
     pub grant: Grant,
-    /// When it was issued, in milliseconds since 1970.
+    /// When it was issued, in Unix milliseconds.
     pub issued_ms: u64,
-    /// Who issued it.
+    /// The administrator who issued it.
     pub issued_by: String,
 }

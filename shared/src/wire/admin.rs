@@ -1,4 +1,4 @@
-//! The admin plane: what changes the cluster.
+//! The admin plane: requests that change the cluster.
 
 use std::net::SocketAddr;
 
@@ -16,125 +16,126 @@ use crate::wire::plan::Change;
 use crate::wire::protocol::{MessageSince, Protocol};
 use crate::wire::repair::Scope;
 
-/// What an administrator may ask for. Whoever asks is known by the certificate.
+/// An administrative request. The sender is identified by its certificate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Admin {
-    /// Creates the first declared state out of waiting nodes with empty stores.
+    /// Bootstraps a cluster from uninitialised nodes with empty stores.
     Init(Init),
-    /// Adds changes to those that wait to be committed: all of them, or none.
+    /// Stages ring changes, all or none.
     Stage {
-        /// In this order.
+        /// The changes, in order.
         changes: Vec<Change>,
     },
-    /// Takes staged changes back: those with these numbers, or all if there are none.
+    /// Discards the staged changes with these numbers, or all of them if the list is empty.
     Clear {
         /// [`crate::wire::plan::Staged::number`].
         numbers: Vec<u64>,
     },
-    /// Adopts the plan of what is staged, and begins to move partitions.
+    /// Commits the plan of the staged changes, and starts moving partitions.
     Commit(Commit),
-    /// Takes a running operation back: partitions that were not handed over stay where they were.
+    /// Cancels a running operation. Partitions that were not handed over stay with their old owners.
     Cancel {
-        /// Which.
+        /// The operation to cancel.
         operation: OperationId,
     },
-    /// Changes how fast transfers may go, at once; what is `None` stays.
+    /// Changes the transfer limits with immediate effect. `None` keeps a limit unchanged.
     Limit {
-        /// Bytes a second that each node may take in; zero: no limit.
+        /// The maximum rate at which each node receives data. Zero is unlimited.
         bytes_per_second: Option<u64>,
-        /// Partitions that may be on the move at once, in the whole cluster; at least 1.
+        /// Maximum number of partitions that move concurrently in the cluster. At least 1.
         partitions_at_once: Option<u32>,
     },
-    /// Stops transfers where they are, or lets them go on.
+    /// Pauses or resumes transfers.
     Pause {
-        /// `false`: go on.
+        /// `false` resumes them.
         pause: bool,
     },
     /// Creates a bucket, or changes its settings.
     SetBucket {
-        /// Its name.
+        /// The bucket name.
         name: Name,
-        /// Whether it is to be created (a conflict if there is one), to be changed (not found if there is none), or either.
+        /// Whether the bucket must be new (or else a conflict), must exist (or else not found), or may be
+        /// either.
         expects: BucketExpects,
-        /// What is to change.
+        /// The settings to change.
         patch: Box<BucketPatch>,
     },
-    /// Deletes a bucket with everything in it. Its id is retired for ever; a new one of the same name is another.
+    /// Deletes a bucket and its data. Its id is never reused, even by a new bucket of the same name.
     DeleteBucket {
-        /// Its id, as it was read: a bucket that was deleted and made anew meanwhile is not meant.
+        /// An id rather than a name, so that a concurrently recreated bucket is not deleted.
         bucket: BucketId,
     },
-    /// Has the node that is asked compare its partitions with their other owners, at once.
+    /// Starts an anti-entropy repair between the receiving node and the other owners of its partitions.
     Repair(Scope),
-    /// Has the node that is asked read everything back that it holds.
+    /// Makes the receiving node read and verify its stored records.
     Verify(Scope),
-    /// Has the node that is asked forget records that it has set aside.
+    /// Deletes quarantined records on the receiving node.
     DropQuarantined {
-        /// Which.
+        /// The records to delete.
         keys: Vec<(BucketId, Key)>,
     },
-    /// Has the node that is asked hand off what it keeps for others, at once. Who is away is passed over.
+    /// Starts hinted handoff on the receiving node now. Owners that are down are skipped.
     SendHints {
-        /// Only what is kept for this owner.
+        /// Only hints for this owner.
         owner: Option<NodeId>,
     },
-    /// Has the node that is asked give up what it keeps for an owner that is away.
+    /// Drops the receiving node's hints for an unavailable owner.
     DropHints {
-        /// For whom.
+        /// The target of the hints.
         owner: NodeId,
-        /// `false`: W of the other owners have to confirm each record first. `true`: it is forgotten as it is, and an
-        /// acknowledged write that is nowhere else is lost.
+        /// If `false`, W other owners must first acknowledge each record. If `true`, hints are deleted
+        /// unconditionally, which loses any acknowledged write that has no other copy.
         accepts_loss: bool,
     },
-    /// Has the node that is asked leave its work to others as far as they can do it, so that it can be stopped without anybody
-    /// noticing; or do its share again. Ends with a restart.
+    /// Drains the receiving node: other nodes take over its work where they can, so that it can stop without
+    /// affecting clients. A restart ends the drain.
     Drain {
-        /// `false`: it does its share again.
+        /// `false` returns the node to service.
         drain: bool,
     },
-    /// Changes what holds for the whole cluster where a bucket or a request says nothing else.
+    /// Changes the cluster-wide defaults.
     SetCluster {
-        /// The settings that were read; a conflict if they are others by now.
+        /// The expected current settings. A mismatch is a conflict.
         before: ClusterSettings,
-        /// The version of the declared state that was read; a conflict if it is another by now. `None`: any.
+        /// The expected metadata version. A mismatch is a conflict; `None` accepts any version.
         version: Option<u64>,
-        /// The settings that are wanted.
+        /// The new settings.
         after: ClusterSettings,
     },
-    /// Has certificates believed no more, for good.
+    /// Revokes certificates permanently.
     Revoke {
-        /// Which.
+        /// The certificates to revoke.
         certificates: Vec<RevokedCertificate>,
     },
-    /// An upgrade is over: from now on every member has to speak this protocol, and nobody goes back to an older release.
+    /// Finishes an upgrade. Every member must then support this protocol, so rolling back is impossible.
     FinishUpgrade(#[serde(with = "MessageSince::<2>")] Protocol),
-    /// Lets in whoever knows the secret of this hash.
+    /// Issues an access token with this secret hash and these permissions.
     IssueToken(#[serde(with = "MessageSince::<2>")] (SecretHash, Grant)),
-    /// Ends the access token of this name.
+    /// Revokes the access token with this name.
     RevokeToken(#[serde(with = "MessageSince::<2>")] Name),
 }
 
-/// A certificate that is to be believed no more.
+/// A certificate to revoke.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RevokedCertificate {
-    /// Its serial number, lower-case hexadecimal digits.
+    /// The serial number, in lowercase hexadecimal.
     pub serial: String,
-    /// Whose it is, role and name, where that is known; for people.
+    /// The holder's role and name, if known. For display only.
     pub holder: Option<String>,
 }
 
-/// What an administrator takes for granted of a bucket.
+/// A precondition on the existence of a bucket.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BucketExpects {
-    /// There is none of that name.
+    /// The bucket must not exist.
     Absent,
-    /// There is one.
+    /// The bucket must exist.
     Present,
-    /// There may be one.
+    /// No precondition.
     Either,
 }
 
-/// Changes of a bucket's settings. `None`: as it was; `Some(None)`: the cluster's, or the default.
+/// Changes to a bucket's settings. `None` keeps a setting, and `Some(None)` resets it to the default.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct BucketPatch {
     /// [`crate::map::Bucket::r`].
@@ -155,116 +156,118 @@ pub struct BucketPatch {
     pub siblings_max: Option<Option<u32>>,
 }
 
-/// The adoption of a plan.
+/// A request to commit a plan.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Commit {
-    /// The plan that was read; another one, of another base or of other changes, is not committed (a conflict).
+    /// The plan that was reviewed. It is a conflict if the ring or the staged changes now differ.
     pub plan: PlanId,
-    /// Whether blockers that may be insisted on are overridden.
+    /// Whether to override the blockers that allow it.
     pub insist: bool,
-    /// `Some`: without the agreement of a majority, which is lost. The changes are then given here, since nothing can be staged
-    /// without one. A new lineage begins: members that are not reached take it over when they come back, unless they have gone
-    /// on in the old one, or were removed.
+    /// Commits these changes despite a lost majority. They are passed here because staging also needs a
+    /// majority.
+    ///
+    /// This starts a new metadata lineage. Unreachable members adopt it when they return, unless they have
+    /// advanced the old lineage or were removed.
     pub without_majority: Option<Vec<Change>>,
 }
 
-/// What the first declared state is to be.
+/// The initial cluster metadata.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Init {
-    /// What people will call the cluster.
+    /// The cluster name.
     pub name: Name,
     /// N, and the cluster's R and W.
     pub quorum: Quorum,
-    /// Q, for good.
+    /// The partition count Q, which cannot be changed later.
     pub partitions: Partitions,
-    /// Whether only owners count unless a bucket or a request says otherwise.
+    /// Whether quorums are strict by default. Buckets and requests can override it.
     pub strict: bool,
-    /// What counts as written unless a bucket or a request says otherwise.
+    /// The default durability. Buckets and requests can override it.
     pub durability: Durability,
-    /// Longest value, in bytes.
+    /// Maximum value size, in bytes.
     pub value_bytes_max: u64,
     /// The buckets to create; `default` is always among them.
     pub buckets: Vec<Name>,
-    /// Every first member, the node that is asked included.
+    /// The initial members, including the node that receives the request.
     pub members: Vec<InitMember>,
 }
 
-/// A first member, as it described itself ([`crate::wire::look::Whoami`]).
+/// An initial member, from its [`crate::wire::look::Whoami`] response.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InitMember {
-    /// Its id.
+    /// The node id.
     pub node: NodeId,
-    /// Its name.
+    /// The node name.
     pub name: Name,
-    /// Where the others reach it.
+    /// The node's advertised address.
     pub address: SocketAddr,
-    /// Its failure zone.
+    /// The node's zone (failure domain).
     pub zone: Name,
-    /// Its share of the ring relative to the others'; at least 1.
+    /// The node's relative share of the ring. At least 1.
     pub weight: u32,
 }
 
-/// What came of it.
+/// The result of a successful administrative request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Done {
-    /// Every member has adopted the first declared state.
+    /// Every member has adopted the initial cluster metadata.
     Initialised {
-        /// The version of it: 1.
+        /// The metadata version, which is 1.
         version: u64,
     },
-    /// The changes wait to be committed.
+    /// The changes were staged.
     Staged {
-        /// The version of the declared state that has them.
+        /// The resulting metadata version.
         version: u64,
-        /// Their numbers.
+        /// The numbers assigned to the changes.
         numbers: Vec<u64>,
     },
-    /// So many staged changes were taken back.
+    /// Staged changes were discarded.
     Cleared {
-        /// The version of the declared state that lacks them.
+        /// The resulting metadata version.
         version: u64,
-        /// Their numbers.
+        /// The numbers of the discarded changes.
         numbers: Vec<u64>,
     },
-    /// The plan is adopted; an operation carries it out.
+    /// The plan was committed, and an operation is executing it.
     Committed {
-        /// The version of the declared state that says so.
+        /// The resulting metadata version.
         version: u64,
-        /// What to wait for.
+        /// The new operation.
         operation: OperationId,
     },
-    /// The operation is being taken back.
+    /// The operation is being cancelled.
     Cancelling {
-        /// The version of the declared state that says so.
+        /// The resulting metadata version.
         version: u64,
     },
-    /// The limits are in force, or transfers are paused, or go on.
+    /// A setting was changed, such as the transfer limits or whether transfers are paused.
     Set {
-        /// The version of the declared state that says so.
+        /// The resulting metadata version.
         version: u64,
     },
-    /// The bucket is as it was wanted.
+    /// The bucket was created or updated.
     BucketSet {
-        /// The version of the declared state that has it so.
+        /// The resulting metadata version.
         version: u64,
-        /// Its id.
+        /// The bucket id.
         id: BucketId,
-        /// Whether it is new.
+        /// Whether the bucket was created.
         is_new: bool,
     },
-    /// The bucket is gone; what was in it is being removed.
+    /// The bucket was deleted. Its data is removed in the background.
     BucketDeleted {
-        /// The version of the declared state that lacks it.
+        /// The resulting metadata version.
         version: u64,
     },
-    /// The task is under way at the node that was asked.
+    /// The receiving node has started the task.
     Begun,
-    /// So many records that were set aside are forgotten.
+    /// Quarantined records were deleted.
     Dropped {
-        /// How many.
+        /// The number of records.
         records: u64,
     },
 }
 
-/// The answer to an [`Admin`].
+/// The response to an [`Admin`] request.
 pub type AdminResult = Result<Done, Failure>;

@@ -1,10 +1,10 @@
-//! The audit: what was changed and what was refused at a node, by whom, from where, with what result.
+//! The audit log: a node's administrative changes and rejections, with their author, origin and result.
 //!
-//! A node writes one JSON object a line, an [`AuditEntry`]; each carries the hash of the line before, so that a line that was
-//! changed, taken out or put in is found by whoever reads on ([`Chain`]). The hash is over the bytes of the line, without
-//! its end: lines therefore travel as they were written.
+//! Each line is an [`AuditEntry`] in JSON that contains the hash of the previous line, so [`Chain`] detects
+//! modified, removed and inserted lines. The hash covers the line's bytes without its terminator, so lines
+//! are transmitted verbatim.
 //!
-//! What a chain cannot show is that its end was cut off: whoever wants to see that notes the last hash elsewhere.
+//! A hash chain cannot reveal truncation. To detect that, save the last hash elsewhere.
 
 use std::fmt;
 
@@ -32,90 +32,90 @@ impl MassDeletion {
     }
 }
 
-/// One line of a node's audit, as it was written.
+/// One verbatim line of a node's audit log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditLine {
-    /// Its number, for asking what comes after it; a damaged line has that of the one before.
+    /// The sequence number, for paging. A corrupt line has the number of the previous line.
     pub sequence: u64,
-    /// The line without its end: an [`AuditEntry`] in JSON, unless it was damaged.
+    /// The line without its terminator: an [`AuditEntry`] in JSON, unless it is corrupt.
     pub text: String,
 }
 
-/// What stands in a line. `R` is a request in JSON.
+/// An audit log entry. `R` is the JSON form of a request.
 ///
-/// `sequence` and `previous` stand first, in this order: a chain is followed by them without reading the rest.
+/// `sequence` and `previous` must come first, in this order: [`Chain`] reads them without parsing the rest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditEntry<R> {
-    /// Counts the node's lines from 1, over all of its files.
+    /// The line number, starting at 1 and continuing across the node's log files.
     pub sequence: u64,
-    /// The hash of the line before, 64 hexadecimal digits; zeros for the first.
+    /// The hash of the previous line, as 64 hexadecimal digits. All zeros in the first line.
     pub previous: String,
-    /// When, by the node's clock (RFC 3339, UTC).
+    /// The node's time, in RFC 3339 format and UTC.
     pub at: String,
-    /// The same in milliseconds since 1970.
+    /// The same time in Unix milliseconds.
     pub at_ms: u64,
-    /// What happened.
+    /// The audited event.
     #[serde(flatten)]
     pub event: AuditEvent<R>,
 }
 
-/// What happened.
+/// An audited event.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditEvent<R> {
-    /// Of which kind.
+    /// The kind of event.
     pub kind: AuditKind,
-    /// Who: role and name in the certificate; `None`: nobody that is known.
+    /// The role and name in the caller's certificate. `None` if the caller is unknown.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub who: Option<String>,
     /// The certificate's serial number, in hexadecimal digits.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub serial: Option<String>,
-    /// From which address. Proven only where `who` is known.
+    /// The caller's address. It is verified only if `who` is set.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
-    /// What was asked or tried, in words.
+    /// A description of the attempted action.
     pub what: String,
-    /// The request itself; ids as strings.
+    /// The full request, with ids as strings.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub request: Option<R>,
-    /// Of an answer: the line of the request.
+    /// For a response, the sequence number of its request.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub of: Option<u64>,
-    /// The version of the declared state at the request; zero: none.
+    /// The metadata version at the time of the request. Zero if the node had none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub state_before: Option<u64>,
-    /// The version of the declared state at the answer; zero: none.
+    /// The metadata version at the time of the response. Zero if the node had none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub state_after: Option<u64>,
-    /// `done`, or the stable name of a failure.
+    /// `done`, or the error code.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub outcome: Option<String>,
-    /// The outcome in words.
+    /// A description of the outcome.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub detail: Option<String>,
-    /// How often it happened, where equal refusals were folded into one line.
+    /// The number of identical rejections that were coalesced into this entry.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub times: Option<u64>,
 }
 
-/// Kinds of lines.
+/// The kind of an audit log entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum AuditKind {
-    /// An administrator's request, written before anything is done about it.
+    /// An administrative request, logged before it is executed.
     Asked,
-    /// What came of it, written before the administrator is told.
+    /// The result of a request, logged before the response is sent.
     Answered,
-    /// A connection or a request that was turned away.
+    /// A rejected connection or request.
     Refused,
-    /// Something about the audit itself: that it begins again after a start, that it was damaged.
+    /// An event of the log itself, such as a restart or detected corruption.
     Note,
 }
 
-/// What comes before the first line.
+/// The `previous` hash of the first line.
 pub const NO_PREVIOUS: &str = "0000000000000000000000000000000000000000000000000000000000000000";
 
-/// How a line begins, as far as a chain is concerned.
+/// The leading fields of a line, which link it into the chain.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Link<'a> {
     sequence: u64,
@@ -133,24 +133,24 @@ impl<'a> Link<'a> {
     }
 }
 
-/// Where a chain does not hold.
+/// A break in the hash chain.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Break {
-    /// This is no line of an audit.
+    /// The line is not a valid audit entry.
     NotALine {
-        /// The number that it should have.
+        /// The expected sequence number.
         sequence: u64,
     },
-    /// Lines are missing, or doubled.
+    /// Lines are missing or duplicated.
     Gap {
-        /// The number that is there.
+        /// The actual sequence number.
         sequence: u64,
-        /// The number that should be.
+        /// The expected sequence number.
         expected: u64,
     },
-    /// The line before is not what it was when this one was written.
+    /// The previous line does not match the hash that this line records.
     OtherLineBefore {
-        /// The number of the line that was changed.
+        /// The sequence number of the modified line.
         sequence: u64,
     },
 }
@@ -171,7 +171,7 @@ impl fmt::Display for Break {
     }
 }
 
-/// A chain that is being followed, line by line.
+/// Verifies an audit log's hash chain, line by line.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Chain {
     sequence: u64,
@@ -179,19 +179,19 @@ pub struct Chain {
 }
 
 impl Chain {
-    /// The number of the last line; zero: none yet.
+    /// The sequence number of the last line, or zero before the first.
     pub fn sequence(&self) -> u64 {
         self.sequence
     }
 
-    /// What the next line has to carry.
+    /// The `previous` hash that the next line must have.
     pub fn hash(&self) -> &str {
         self.hash.as_deref().unwrap_or(NO_PREVIOUS)
     }
 
-    /// Takes the next line. The first may be any; where it is line 1, nothing may come before it.
+    /// Verifies the next line. Verification can start at any line, but line 1 must have [`NO_PREVIOUS`].
     ///
-    /// An error says what is wrong with it, once: the chain goes on from that line as it is.
+    /// Each break is reported once: the chain then continues from the line as given.
     pub fn follow(&mut self, line: &[u8]) -> Result<(), Break> {
         let followed = self.check(line);
         self.sequence = match (&followed, Link::of(line)) {
@@ -220,7 +220,7 @@ impl Chain {
     }
 }
 
-/// The number of a line; `None`: it is damaged.
+/// The sequence number of a line, or `None` if the line is corrupt.
 pub fn sequence_of(line: &[u8]) -> Option<u64> {
     Link::of(line).map(|link| link.sequence)
 }

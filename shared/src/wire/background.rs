@@ -25,7 +25,7 @@ impl Default for BackgroundSettings {
 }
 
 impl BackgroundSettings {
-    /// Says which value is out of range, if any.
+    /// Checks that all values are in range. The error names the first that is not.
     pub fn validate(&self) -> Result<(), String> {
         let Self { latency_objective_ms: objective, min_percent: min, max_percent: max } = *self;
         if !(1..=60_000).contains(&objective) {
@@ -47,7 +47,7 @@ impl BackgroundSettings {
 pub struct BackgroundStatus {
     /// The reporting node.
     pub node: NodeId,
-    /// Its name.
+    /// The node name.
     pub name: Name,
     /// The share of time that background work may use now.
     pub percent: u8,
@@ -111,7 +111,7 @@ pub struct Job {
     pub remaining: u64,
     /// The recent rate; `None` until it has been measured.
     pub records_per_second: Option<u64>,
-    /// The same in bytes, where they are counted.
+    /// The recent rate in bytes, if this kind of work counts them.
     pub bytes_per_second: Option<u64>,
     /// The estimated time to completion, in milliseconds; `None` while there is no progress.
     pub remaining_ms: Option<u64>,
@@ -140,11 +140,11 @@ impl Job {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Limit {
-    /// Nothing but CPU, disk and network.
+    /// Only CPU, disk and network capacity.
     Hardware,
     /// [`BackgroundSettings::max_percent`].
     Maximum {
-        /// Its value.
+        /// The configured maximum.
         percent: u8,
     },
     /// A node has backed off to meet the latency objective.
@@ -158,7 +158,7 @@ pub enum Limit {
     },
     /// The transfer byte limit.
     TransferRate {
-        /// Its value.
+        /// The configured limit.
         bytes_per_second: u64,
     },
     /// A peer that the work needs does not answer.

@@ -1,6 +1,7 @@
-//! The client plane: get, put, delete, keys, and the map that tells whom to ask.
+//! The client plane: get, put, delete, key listings and the cluster map.
 //!
-//! These types are released and do not change. Nodes and clients wrap them in the envelopes of [`rpc`](super::rpc).
+//! These types are released and do not change. Nodes and clients wrap them in the envelopes of
+//! [`rpc`](super::rpc).
 
 use std::sync::Arc;
 
@@ -20,134 +21,135 @@ use crate::wire::trace::{Trace, Traced};
 /// A request of protocols 1 and 2, kept for programs written against them. See [`rpc::Request`](super::rpc::Request).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Request {
-    /// The same at every retry of this request (rule P3).
+    /// The request id, which retries reuse (rule P3).
     pub id: RequestId,
-    /// The client's wall clock when it first sent this request, in milliseconds since 1970, the same at every retry;
-    /// taken for the write's time as far as it is near the coordinator's own (rule P5).
+    /// The client's wall clock at the first attempt, in Unix milliseconds. It becomes the write's timestamp,
+    /// clamped to be near the coordinator's clock (rule P5).
     pub sent_ms: u64,
-    /// How long the client still waits, in milliseconds. Nobody works on it longer.
+    /// The client's remaining timeout, in milliseconds. Nodes abandon the request after it.
     pub timeout_ms: u32,
-    /// What is wanted.
+    /// The operation.
     pub verb: Verb,
-    /// Earlier puts that were sent to this node alone, once, and have succeeded ([`SentOnce`](crate::sent_once::SentOnce)).
+    /// Earlier puts that succeeded on this node at their only attempt
+    /// ([`SentOnce`](crate::sent_once::SentOnce)).
     #[serde(with = "InfoSince::<2>")]
     pub sent_once: Vec<RequestId>,
 }
 
-/// What a client may want.
+/// The operations of protocols 1 and 2.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Verb {
-    /// Every causally unrelated sibling of a key (Dynamo §4.5).
+    /// Reads all concurrent versions of a key (Dynamo §4.5).
     Get(Get),
-    /// A write: of a value, or of a tombstone.
+    /// Writes a value or a tombstone.
     Put(Put),
-    /// A page of a partition's keys, in the order of their tokens.
+    /// Lists a page of one partition's keys, in token order.
     Keys(Keys),
-    /// The [`ClusterMap`], if it is newer than the version given.
+    /// Fetches the [`ClusterMap`] if it is newer than the client's.
     Map {
         /// The version that the client has; 0 for none.
         known_version: u64,
     },
-    /// A get or a put with an account of what it did.
+    /// Traces a get or a put.
     Trace(Traced),
-    /// A page of the keys of several partitions, as far as the node that is asked owns them.
+    /// Lists a page of the keys of several partitions, skipping those that the receiving node does not own.
     Listing(#[serde(with = "MessageSince::<2>")] Listing),
 }
 
 /// Reads one key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Get {
-    /// Where.
+    /// The bucket.
     pub bucket: BucketId,
-    /// What.
+    /// The key.
     pub key: Key,
-    /// Answers to wait for; `None`: the bucket's, then the cluster's.
+    /// The read quorum. Defaults to the bucket's, then the cluster's.
     pub r: Option<u8>,
-    /// Whether only owners count; `None`: the bucket's, then the cluster's.
+    /// Whether to use a strict quorum. Defaults to the bucket's setting, then the cluster's.
     pub strict: Option<bool>,
 }
 
 /// Writes one key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Put {
-    /// Where.
+    /// The bucket.
     pub bucket: BucketId,
-    /// What.
+    /// The key.
     pub key: Key,
-    /// The bytes, or `None` to delete.
+    /// The value, or `None` to delete.
     pub value: Option<Value>,
-    /// What the writer saw; `None`: nothing, so that what is there becomes a sibling.
+    /// The versions to replace. Without a context, existing values remain as siblings.
     pub context: Option<Context>,
-    /// Synced replicas to wait for; `None`: the bucket's, then the cluster's.
+    /// The write quorum. Defaults to the bucket's, then the cluster's.
     pub w: Option<u8>,
-    /// Whether only owners count; `None`: the bucket's, then the cluster's.
+    /// Whether to use a strict quorum. Defaults to the bucket's setting, then the cluster's.
     pub strict: Option<bool>,
-    /// What counts as written; `None`: the bucket's, then the cluster's.
+    /// The required durability. Defaults to the bucket's, then the cluster's.
     pub durability: Option<Durability>,
-    /// After how long the value hides, in milliseconds; zero: never; `None`: as the bucket says.
+    /// The TTL in milliseconds. Zero means no expiry, and `None` the bucket's default.
     pub time_to_live_ms: Option<u64>,
 }
 
-/// Lists keys.
+/// Lists the keys of one partition.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Keys {
-    /// Where.
+    /// The bucket.
     pub bucket: BucketId,
-    /// Which arc of the ring.
+    /// The partition.
     pub partition: PartitionId,
-    /// Only keys after this one, in the order of their tokens.
+    /// Only keys after this one in token order.
     pub after: Option<Key>,
-    /// At most so many, and at most [`KEYS_PAGE_MAX`].
+    /// The page size, up to [`KEYS_PAGE_MAX`].
     pub limit: u32,
 }
 
-/// Lists keys of several partitions: where a ring has many, most of them hold few.
+/// Lists the keys of several partitions in one request, since most partitions of a large ring hold few keys.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Listing {
-    /// Where.
+    /// The bucket.
     pub bucket: BucketId,
-    /// Which arcs of the ring, in their order; at most [`LISTING_PARTITIONS_MAX`].
+    /// The partitions in ring order, up to [`LISTING_PARTITIONS_MAX`].
     pub partitions: Vec<PartitionId>,
-    /// Of the first of them only keys after this one.
+    /// In the first partition, only keys after this one.
     pub after: Option<Key>,
-    /// At most so many keys, and at most [`KEYS_PAGE_MAX`].
+    /// The page size, up to [`KEYS_PAGE_MAX`].
     pub limit: u32,
 }
 
-/// Most partitions of one [`Listing`].
+/// Maximum number of partitions in a [`Listing`].
 pub const LISTING_PARTITIONS_MAX: u32 = 4096;
 
-/// Most keys of one [`Keys`] answer.
+/// Maximum number of keys in a response to [`Keys`].
 pub const KEYS_PAGE_MAX: u32 = 4096;
 
-/// The answer to a [`Request`].
+/// The response to a [`Request`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Response {
-    /// The version of the answering node's declared state, so that a client knows when its map is old.
+    /// The node's metadata version, so that a client notices a stale map.
     pub state_version: u64,
-    /// Whether the answering node would rather have others asked: it is to be stopped.
+    /// Whether the node is draining, so that clients should prefer other nodes.
     pub is_draining: bool,
-    /// What came of it.
+    /// The outcome.
     pub result: Result<Answer, Failure>,
-    /// The node is overloaded, and wants to be left alone for so many milliseconds.
+    /// If the node is overloaded, the delay before a retry, in milliseconds.
     #[serde(with = "InfoSince::<2>")]
     pub retry_after_ms: Option<u64>,
 }
 
-/// What a request brought.
+/// The result of a successful request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Answer {
-    /// To [`Verb::Get`].
+    /// The response to [`Verb::Get`].
     Got(Got),
-    /// To [`Verb::Put`].
+    /// The response to [`Verb::Put`].
     Written(Written),
-    /// To [`Verb::Keys`].
+    /// The response to [`Verb::Keys`].
     Keys(KeysPage),
-    /// To [`Verb::Map`]: the newer map, or `None` if the client's is the newest.
+    /// The response to [`Verb::Map`]: the newer map, or `None` if the client's is the newest.
     Map(Option<Arc<ClusterMap>>),
-    /// To [`Verb::Trace`].
+    /// The response to [`Verb::Trace`].
     Traced(Box<Trace>),
-    /// To [`Verb::Listing`].
+    /// The response to [`Verb::Listing`].
     Listed(#[serde(with = "MessageSince::<2>")] Listed),
 }
 
@@ -167,17 +169,17 @@ pub struct Got {
 /// One version of a key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sibling {
-    /// The bytes, or `None` for a tombstone: this writer deleted the key.
+    /// The value, or `None` for a tombstone.
     pub value: Option<Value>,
     /// The vector clock entry that identifies this write.
     pub dot: ClockEntry,
-    /// When, by the clock of the node that coordinated it, in milliseconds since 1970.
+    /// The time of the write by its coordinator's clock, in Unix milliseconds.
     pub wall_ms: u64,
-    /// When it expires, in milliseconds since 1970.
+    /// When it expires, in Unix milliseconds.
     pub expires_ms: Option<u64>,
     /// The policy that it was written under.
     pub policy: ConflictPolicy,
-    /// How it came about.
+    /// The conditions under which it was written.
     pub circumstances: Circumstances,
 }
 
@@ -190,7 +192,7 @@ pub struct ClockEntry {
     pub node: Option<NodeId>,
     /// The count of that actor's writes.
     pub counter: u64,
-    /// When the last of them was written, in milliseconds since 1970; for people.
+    /// The time of the actor's last write, in Unix milliseconds. For display only.
     pub wall_ms: u64,
 }
 
@@ -217,17 +219,18 @@ pub struct Written {
 pub struct KeysPage {
     /// Keys that have at least one value that is neither deleted nor expired.
     pub keys: Vec<Key>,
-    /// Hand it back as `after` for the next page; `None`: this was the last.
+    /// Pass this as `after` to get the next page. `None` on the last page.
     pub next: Option<Key>,
 }
 
 /// A page of the keys of several partitions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Listed {
-    /// Keys that have at least one value that is neither deleted nor expired, by partition; one that has none is left out.
+    /// Keys that have at least one value that is neither deleted nor expired, by partition. Empty partitions
+    /// are omitted.
     pub keys: Vec<(PartitionId, Vec<Key>)>,
-    /// Those for which another owner has to be asked.
+    /// Partitions that must be listed from another owner.
     pub unlisted: Vec<PartitionId>,
-    /// Where the next page begins: with this partition, after this key. `None`: this was the last.
+    /// The partition at which the next page starts, and the key to resume after. `None` on the last page.
     pub next: Option<(PartitionId, Option<Key>)>,
 }

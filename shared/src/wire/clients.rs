@@ -1,4 +1,4 @@
-//! What a node knows about its clients: who they are, what they send, and which errors they get.
+//! Per-client statistics: identity, traffic and errors.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -22,7 +22,7 @@ pub enum Port {
 }
 
 impl Port {
-    /// Its name in lower case.
+    /// The lowercase name.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Quic => "quic",
@@ -36,13 +36,13 @@ impl Port {
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Credential {
-    /// Not at all, or with an unknown token.
+    /// No credential, or an unknown token.
     Anonymous,
-    /// With a certificate of this name.
+    /// A certificate with this name.
     Certificate(Name),
-    /// With this token.
+    /// An access token with this name.
     Token(Name),
-    /// It has tried this token after its revocation.
+    /// A revoked access token with this name.
     RevokedToken(Name),
     /// The sum of the clients that are not tracked individually.
     #[default]
@@ -82,16 +82,16 @@ impl fmt::Display for Credential {
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ClientId {
-    /// Its credential.
+    /// The client's credential.
     pub credential: Credential,
-    /// `None` in a sum over addresses.
+    /// The client's IP address. `None` in a sum over addresses.
     pub address: Option<IpAddr>,
-    /// Its protocol.
+    /// The client's protocol.
     pub port: Port,
 }
 
 impl ClientId {
-    /// Of its parts.
+    /// Creates a client id.
     pub fn new(credential: Credential, address: Option<IpAddr>, port: Port) -> Self {
         Self { credential, address, port }
     }
@@ -133,17 +133,17 @@ impl Traffic {
     }
 }
 
-/// One client's figures.
+/// The statistics of one client.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ClientStats {
-    /// Which client.
+    /// The client.
     pub id: ClientId,
     /// Open connections.
     pub connections: u64,
-    /// Since the node began to track it.
+    /// Traffic since the node began to track the client.
     pub total: Traffic,
-    /// In the last [`ClientsReport::recent_ms`].
+    /// Traffic in the last [`ClientsReport::recent_ms`].
     pub recent: Traffic,
     /// The rate of the last 5 to 10 seconds, per 1,000 seconds.
     pub per_kilosecond: Traffic,
@@ -151,12 +151,12 @@ pub struct ClientStats {
     pub latency: Histogram,
     /// The bucket on which most of that time was spent; an estimate if none has the majority.
     pub bucket: Option<Name>,
-    /// The time of its last request, in milliseconds since 1970; 0 if there was none.
+    /// The time of its last request, in Unix milliseconds; 0 if there was none.
     pub last_ms: u64,
 }
 
 impl ClientStats {
-    /// Adds the other's figures.
+    /// Adds the statistics of `other`.
     pub fn absorb(&mut self, other: &Self) {
         let time = |stats: &Self| -> u128 {
             stats.latency.buckets().iter().map(|&(us, count)| u128::from(us) * u128::from(count)).sum()
@@ -195,7 +195,7 @@ pub mod code {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ClientErrors {
-    /// Which client.
+    /// The client.
     pub client: ClientId,
     /// A [`Failure::code`](crate::error::Failure::code), or one of [`code`].
     pub code: String,
@@ -203,11 +203,11 @@ pub struct ClientErrors {
     pub bucket: Option<Name>,
     /// The Redis command in lower case; `unknown` for a name that Redis does not have.
     pub command: Option<String>,
-    /// Since the node began to track it.
+    /// The count since the node began to track this error.
     pub total: u64,
-    /// In the last [`ClientsReport::recent_ms`].
+    /// The count in the last [`ClientsReport::recent_ms`].
     pub recent: u64,
-    /// When it last happened, in milliseconds since 1970.
+    /// When it last happened, in Unix milliseconds.
     pub last_ms: u64,
 }
 
@@ -215,7 +215,7 @@ pub struct ClientErrors {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct PortStats {
-    /// Which port.
+    /// The port.
     pub port: Port,
     /// Open client connections.
     pub open: u64,
@@ -231,15 +231,15 @@ pub struct PortStats {
     pub accept_errors: Occurrences,
 }
 
-/// How often something happened.
+/// An event counter.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Occurrences {
-    /// Since the node started.
+    /// The count since the node started.
     pub total: u64,
-    /// In the last [`ClientsReport::recent_ms`].
+    /// The count in the last [`ClientsReport::recent_ms`].
     pub recent: u64,
-    /// When it last happened, in milliseconds since 1970; 0 if never.
+    /// When it last happened, in Unix milliseconds; 0 if never.
     pub last_ms: u64,
 }
 
@@ -247,7 +247,7 @@ pub struct Occurrences {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ClientsReport {
-    /// The node's wall clock, in milliseconds since 1970.
+    /// The node's wall clock, in Unix milliseconds.
     pub now_ms: u64,
     /// When the node started counting.
     pub started_ms: u64,
@@ -259,6 +259,6 @@ pub struct ClientsReport {
     pub clients: Vec<ClientStats>,
     /// The most frequent errors.
     pub errors: Vec<ClientErrors>,
-    /// When each token was last used on this node, in milliseconds since 1970.
+    /// When each token was last used on this node, in Unix milliseconds.
     pub tokens_used: Vec<(Name, u64)>,
 }

@@ -1,4 +1,4 @@
-//! The cluster as operators see it: members and their standing, who waits, what is staged, what is under way.
+//! The operator's view of the cluster: members, pending nodes, staged changes and operations.
 
 use std::net::SocketAddr;
 
@@ -12,107 +12,108 @@ use crate::wire::operation::Operation;
 use crate::wire::plan::{Change, Staged};
 use crate::wire::protocol::{InfoSince, Protocol};
 
-/// Where a node stands, as declared by administrators (Dynamo §4.8.1).
+/// A node's membership status, which only administrative changes affect (Dynamo §4.8.1).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Status {
-    /// It has a certificate and an empty store, and is no member.
+    /// The node has a certificate and an empty store, but is not a member yet.
     Waiting,
-    /// It is admitted, and takes its share in.
+    /// The node was admitted, and is receiving its partitions.
     Joining,
-    /// It holds its share.
+    /// The node is a full member.
     Active,
-    /// It hands over what it holds.
+    /// The node is handing its partitions over.
     Leaving,
-    /// An administrator has given it up: it is being replaced or removed.
+    /// An administrator has declared the node lost. It is being replaced or removed.
     Lost,
-    /// It was a member, and is not; its name and id are not used again.
+    /// A former member. Its name and id cannot be reused.
     Left,
 }
 
-/// What one node knows of the cluster.
+/// One node's view of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterView {
-    /// Its id.
+    /// The cluster id.
     pub cluster: ClusterId,
-    /// What people call it.
+    /// The cluster name.
     pub name: Name,
-    /// The line of versions, in hexadecimal digits.
+    /// The id of the metadata lineage, in hexadecimal.
     pub lineage: String,
-    /// The version of the declared state.
+    /// The metadata version.
     pub version: u64,
     /// The version in which the replica lists last changed.
     pub ring_version: u64,
     /// N, R and W.
     pub quorum: Quorum,
-    /// Q.
+    /// The partition count Q.
     pub partitions: u32,
-    /// Members and former members, waiting nodes: by name.
+    /// Members, former members and pending nodes, sorted by name.
     pub nodes: Vec<NodeView>,
-    /// What waits to be committed, in order.
+    /// The staged changes, in order.
     pub staged: Vec<Staged>,
-    /// Operations, the newest first: the one under way, and the last that ended.
+    /// The running operation and recently finished ones, newest first.
     pub operations: Vec<Operation>,
-    /// How fast transfers may go.
+    /// The transfer limits.
     pub limits: TransferLimits,
-    /// How the ring came to be what it is, the newest first.
+    /// Past ring changes, newest first.
     pub history: Vec<RingChange>,
-    /// Certificates that are believed no more, by serial number.
+    /// Revoked certificates, sorted by serial number.
     pub revoked: Vec<Revoked>,
-    /// The protocol that every member has to speak.
+    /// The protocol version that every member must support.
     #[serde(with = "InfoSince::<2>")]
     pub protocol: Protocol,
 }
 
-/// A certificate that is believed no more.
+/// A revoked certificate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Revoked {
-    /// Its serial number, lower-case hexadecimal digits.
+    /// The serial number, in lowercase hexadecimal.
     pub serial: String,
-    /// Whose it was, role and name, where that is known.
+    /// The holder's role and name, if known.
     pub holder: Option<String>,
-    /// When it was revoked, by the clock of the node that was asked, in milliseconds since 1970.
+    /// The time of revocation, in Unix milliseconds, by the clock of the node that handled the request.
     pub at_ms: u64,
-    /// Who did.
+    /// The administrator who revoked it.
     pub by: String,
 }
 
-/// One node.
+/// One node in a [`ClusterView`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeView {
-    /// Its id.
+    /// The node id.
     pub node: NodeId,
-    /// Its name.
+    /// The node name.
     pub name: Name,
-    /// Where it listens.
+    /// The node's address.
     pub address: SocketAddr,
-    /// Its failure zone.
+    /// The node's zone (failure domain).
     pub zone: Name,
-    /// Its weight; zero: not a member.
+    /// The node's weight. Zero for a non-member.
     pub weight: u32,
-    /// As declared.
+    /// The membership status.
     pub status: Status,
-    /// As the answering node sees it; `None`: it is the one who answers, or is not looked after.
+    /// The liveness according to the reporting node. `None` for that node itself, and for nodes that it does
+    /// not monitor.
     pub liveness: Option<Liveness>,
-    /// For how long that has been so, in milliseconds.
+    /// The time since `liveness` last changed, in milliseconds.
     pub since_ms: u64,
-    /// Replicas that it holds and answers for.
+    /// The number of partition replicas that the node serves.
     pub replicas: u32,
-    /// The first of its replica list, for so many partitions.
+    /// The number of partitions of which it is the first owner.
     pub first_replicas: u32,
-    /// The share that its weight gives it, in thousandths of a replica.
+    /// The number of replicas that its weight implies, in thousandths.
     pub ideal_millireplicas: u64,
-    /// The version of the declared state that it was last heard to have.
+    /// The node's last known metadata version.
     pub state_version: Option<u64>,
-    /// Which start of it was last heard.
+    /// The node's last known incarnation.
     pub boot: Option<Boot>,
-    /// Whether it leaves its work to others, as it says.
+    /// Whether the node reports that it is draining.
     pub is_draining: bool,
-    /// Bytes of records that it reports.
+    /// The reported size of its records, in bytes.
     pub stored_bytes: Option<u64>,
-    /// Bytes free on its disk that it reports.
+    /// The reported free disk space, in bytes.
     pub disk_free_bytes: Option<u64>,
-    /// The release that it runs; `None`: it was not heard of yet.
+    /// The release that the node runs, if known.
     #[serde(with = "InfoSince::<2>")]
     pub program: Option<Program>,
 }
@@ -120,82 +121,82 @@ pub struct NodeView {
 /// The release that a node runs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Program {
-    /// Its version, as `--version` tells it.
+    /// The version, as printed by `--version`.
     pub version: String,
-    /// The newest protocol that it speaks.
+    /// The newest supported protocol.
     pub speaks: Protocol,
 }
 
 impl Program {
-    /// The one that this is compiled into.
+    /// The release of the running program.
     pub fn this() -> Self {
         Self { version: env!("CARGO_PKG_VERSION").to_owned(), speaks: Protocol::NEWEST }
     }
 
-    /// The first release, which does not say what it is.
+    /// Release 0.1, which does not report its version to peers.
     pub fn first() -> Self {
         Self { version: "0.1.0".to_owned(), speaks: Protocol::FIRST }
     }
 }
 
-/// How fast transfers may go.
+/// Limits on partition transfers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TransferLimits {
-    /// Bytes a second that each node may take in; zero: no limit.
+    /// The maximum rate at which each node receives data. Zero is unlimited.
     pub bytes_per_second: u64,
-    /// Partitions that may be on the move at once, in the whole cluster.
+    /// Maximum number of partitions that move concurrently in the cluster.
     pub partitions_at_once: u32,
-    /// Whether they are paused.
+    /// Whether transfers are paused.
     pub is_paused: bool,
 }
 
-/// How the ring became another.
+/// An entry in the history of the ring.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RingChange {
-    /// The version of the ring that it began.
+    /// The ring version that the change created.
     pub ring_version: u64,
-    /// When, by the clock of the node that was asked, in milliseconds since 1970.
+    /// The time of the change, in Unix milliseconds, by the clock of the node that handled the request.
     pub at_ms: u64,
-    /// Who.
+    /// The administrator who made the change.
     pub author: String,
-    /// The operation that carried it out; `None`: the founding.
+    /// The operation that executed it. `None` for the bootstrap.
     pub operation: Option<OperationId>,
-    /// What was changed.
+    /// The membership changes.
     pub changes: Vec<Change>,
-    /// How many replicas got a new place.
+    /// The number of replicas that moved.
     pub replicas_moved: u32,
-    /// The lists before, of partitions that moved; empty for changes long ago.
+    /// The previous replica lists of the partitions that moved. Empty for old entries.
     pub before: Vec<(PartitionId, Vec<NodeId>)>,
 }
 
-/// The ring, partition by partition.
+/// The placement of all partitions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RingView {
     /// The version in which the replica lists last changed.
     pub ring_version: u64,
-    /// By partition.
+    /// Indexed by partition id.
     pub partitions: Vec<PartitionView>,
 }
 
-/// One partition.
+/// The placement of one partition.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PartitionView {
-    /// Whom readers ask, in order.
+    /// The replicas that serve reads, in order.
     pub owners: Vec<NodeId>,
-    /// Whom it is moving to, in order; `None`: it is not moving.
+    /// The target replica list, if the partition is moving.
     pub next: Option<Vec<NodeId>>,
-    /// Where it stands.
+    /// The phase of the move.
     pub phase: Phase,
 }
 
-/// Where a moving partition stands (rule P14). Forwards only.
+/// The phase of a partition move (rule P14). It only advances.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Phase {
-    /// Where it was; nothing is under way, or not yet.
+    /// The partition is not moving, or its move has not started.
     Old,
-    /// Writes go to both lists; the old one answers reads while the new one is filled.
+    /// Writes go to both lists. The old list serves reads while the new one receives the data.
     Joint,
-    /// The new list answers reads; writes still go to both.
+    /// The new list serves reads. Writes still go to both.
     Handover,
 }

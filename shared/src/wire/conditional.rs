@@ -45,7 +45,7 @@ pub struct RoundEvent {
 }
 
 impl RoundEvent {
-    /// An event.
+    /// Creates an event.
     pub fn new(at_us: u64, node: NodeId, phase: RoundPhase, step: RoundStep) -> Self {
         Self { at_us, node, phase, step }
     }
@@ -68,7 +68,7 @@ pub enum RoundPhase {
 }
 
 impl RoundPhase {
-    /// Its name in lower case.
+    /// The lowercase name.
     pub fn name(self) -> &'static str {
         match self {
             Self::Read => "read",
@@ -92,7 +92,7 @@ pub enum RoundStep {
     Failed(String),
     /// The phase has its majority.
     Majority,
-    /// The proposer abandoned the round, and starts another after so many microseconds.
+    /// The proposer abandoned the round, and retries after this many microseconds.
     Retry(u64),
 }
 

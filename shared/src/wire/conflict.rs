@@ -1,37 +1,38 @@
-//! Conflicts as operators see them: the keys that have siblings, and what they know of how that came about.
+//! The conflict index: keys that have siblings, and the likely cause.
 
 use serde::{Deserialize, Serialize};
 
 use crate::id::BucketId;
 use crate::key::Key;
 
-/// How a write came about, stamped into the sibling that it made: the same on every replica.
+/// The conditions under which a version was written. They are stored with it, so all replicas agree.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 pub struct Circumstances {
-    /// Its writer handed no context back: it replaced nothing that was there.
+    /// The write had no context, so it replaced nothing.
     pub blind: bool,
-    /// Its coordinator did not see every owner of the key up, or was none itself: a split, or an outage.
+    /// The coordinator was not an owner, or did not see all owners as up: a network partition or an outage.
     pub apart: bool,
-    /// Its clock was cut short, so that it may stand beside what its writer had seen (Dynamo §4.4).
+    /// The vector clock was truncated, so this may be a false sibling of a version that the writer had read
+    /// (Dynamo §4.4).
     pub truncated: bool,
 }
 
-/// Why a key has siblings, as far as they tell.
+/// The likely cause of a key's siblings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Cause {
-    /// A clock was cut short: what looks concurrent may not be.
+    /// A vector clock was truncated, so the versions may not really be concurrent.
     TruncatedClock,
-    /// A write was coordinated while owners were away: a split, or an outage.
+    /// A write was coordinated while owners were unreachable: a network partition or an outage.
     Split,
-    /// A write brought no context.
+    /// A write had no context.
     NoContext,
-    /// Clients that had read the same wrote at the same time.
+    /// Several clients read the same version and wrote concurrently.
     ConcurrentClients,
 }
 
 impl Cause {
-    /// The cause of a conflict between siblings that came about so: whatever explains it best.
+    /// Infers the most likely cause from the circumstances of a key's siblings.
     pub fn of(siblings: impl Iterator<Item = Circumstances>) -> Self {
         let any = siblings.fold(Circumstances::default(), |any, next| Circumstances {
             blind: any.blind || next.blind,
@@ -47,44 +48,44 @@ impl Cause {
     }
 }
 
-/// What the conflict index says of a key.
+/// A key's entry in the conflict index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ConflictNote {
-    /// How many siblings it has; at least 2. Deletions count.
+    /// The number of siblings, including tombstones. At least 2.
     pub siblings: u32,
-    /// How many of them are deletions.
+    /// The number of siblings that are tombstones.
     pub tombstones: u32,
-    /// How many bytes their values have together.
+    /// The total size of the values, in bytes.
     pub bytes: u64,
-    /// When it came to have siblings: the stamp of the second oldest, in milliseconds since 1970.
+    /// When the conflict arose: the timestamp of the second-oldest sibling, in Unix milliseconds.
     pub since_ms: u64,
-    /// The stamp of the newest, in milliseconds since 1970.
+    /// The timestamp of the newest sibling, in Unix milliseconds.
     pub newest_ms: u64,
-    /// Why.
+    /// The likely cause.
     pub cause: Cause,
 }
 
-/// What of the conflict index is wanted: the keys that fit every condition.
+/// A query of the conflict index. A key must match all filters.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConflictsAsked {
-    /// Of this bucket; `None`: of all.
+    /// Only keys in this bucket.
     pub bucket: Option<BucketId>,
-    /// Whose key begins so; empty: all.
+    /// Only keys with this prefix.
     pub prefix: Vec<u8>,
-    /// With so many siblings at least.
+    /// Only keys with at least this many siblings.
     pub siblings_min: u32,
-    /// That came to have siblings at this time or later, in milliseconds since 1970; `None`: whenever.
+    /// Only conflicts that arose at or after this time, in Unix milliseconds.
     pub since_ms: Option<u64>,
-    /// That came to have siblings at this time or earlier; `None`: whenever.
+    /// Only conflicts that arose at or before this time.
     pub until_ms: Option<u64>,
-    /// Only those after this one, in the order of the ring.
+    /// Only keys after this one in token order.
     pub after: Option<(BucketId, Key)>,
-    /// At most so many, and at most [`CONFLICTS_PAGE_MAX`].
+    /// The page size, up to [`CONFLICTS_PAGE_MAX`].
     pub limit: u32,
 }
 
 impl ConflictsAsked {
-    /// Everything, from the beginning.
+    /// A query for the first page, without filters.
     pub fn all() -> Self {
         Self {
             bucket: None,
@@ -98,27 +99,28 @@ impl ConflictsAsked {
     }
 }
 
-/// Most keys of one page of conflicts.
+/// Maximum number of keys in a [`ConflictsPage`].
 pub const CONFLICTS_PAGE_MAX: u32 = 1_024;
 
-/// A key that has siblings at the node that was asked.
+/// A key that has siblings on the reporting node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Conflict {
-    /// Its bucket.
+    /// The bucket.
     pub bucket: BucketId,
-    /// Which.
+    /// The key.
     pub key: Key,
-    /// What the index says.
+    /// The index entry.
     pub note: ConflictNote,
 }
 
-/// A page of the conflict index of one node: of every partition that it answers for.
+/// A page of one node's conflict index, which covers all partitions that it serves.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConflictsPage {
-    /// In the order of the ring.
+    /// The keys, in token order.
     pub conflicts: Vec<Conflict>,
-    /// Hand it back as `after` for the next page; `None`: this was the last.
+    /// Pass this as `after` to get the next page. `None` on the last page.
     pub next: Option<(BucketId, Key)>,
-    /// How many of its partitions this node was not compared in since it started: it may know of fewer conflicts than there are.
+    /// The number of partitions that the node has not repaired since it started, in which it may miss
+    /// conflicts.
     pub uncompared: u32,
 }

@@ -45,7 +45,7 @@ impl<T: Serialize> Extension<T> {
 /// A request as it is received.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Received<B, E> {
-    /// One of the released enum.
+    /// A variant of the released enum.
     Base(B),
     /// An [`Extension`].
     Extension(E),
@@ -72,7 +72,7 @@ impl From<Admin> for AdminRequest {
     }
 }
 
-/// A read-only request. The answer is a [`QueryResult`].
+/// A read-only request. The response is a [`QueryResult`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Query {
@@ -86,7 +86,7 @@ pub enum Query {
     TokenOptions,
     /// Keys and bytes per bucket, for the whole cluster.
     BucketUsage,
-    /// The same for these partitions of the node. Members ask each other.
+    /// Keys and bytes per bucket in these partitions of the node. Members send it to each other.
     PartitionUsage(Vec<PartitionId>),
     /// The largest keys in a part of a partition.
     LargestKeys(LargestKeysQuery),
@@ -114,42 +114,42 @@ pub enum Query {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Report {
-    /// To [`Query::Tuning`].
+    /// The response to [`Query::Tuning`].
     Tuning(Tuning),
-    /// To [`Query::Background`].
+    /// The response to [`Query::Background`].
     Background(BackgroundStatus),
-    /// To [`Query::BucketOptions`].
+    /// The response to [`Query::BucketOptions`].
     BucketOptions(BTreeMap<BucketId, BucketOptions>),
-    /// To [`Query::TokenOptions`].
+    /// The response to [`Query::TokenOptions`].
     TokenOptions(BTreeMap<Name, TokenOptions>),
-    /// To [`Query::BucketUsage`].
+    /// The response to [`Query::BucketUsage`].
     BucketUsage(UsageReport),
-    /// To [`Query::PartitionUsage`].
+    /// The response to [`Query::PartitionUsage`].
     PartitionUsage(PartitionUsage),
-    /// To [`Query::LargestKeys`].
+    /// The response to [`Query::LargestKeys`].
     LargestKeys(LargestKeysPage),
-    /// To [`Query::Conditional`].
+    /// The response to [`Query::Conditional`].
     Conditional(ConditionalReport),
-    /// To [`Query::Node`].
+    /// The response to [`Query::Node`].
     Node(Box<NodeReport>),
-    /// To [`Query::Configuration`].
+    /// The response to [`Query::Configuration`].
     Configuration(ConfigurationReport),
-    /// To [`Query::BackupCompleted`] and [`Query::DeletionStarting`].
+    /// The response to [`Query::BackupCompleted`] and [`Query::DeletionStarting`].
     Recorded,
-    /// To [`Query::Clients`].
+    /// The response to [`Query::Clients`].
     Clients(ClientsReport),
-    /// To [`Query::SlowLog`].
+    /// The response to [`Query::SlowLog`].
     SlowLog(SlowLogPage),
-    /// To [`Query::Replication`].
+    /// The response to [`Query::Replication`].
     Replication(ReplicationReport),
-    /// To [`Query::Plan`].
+    /// The response to [`Query::Plan`].
     Plan(Box<Plan>),
 }
 
-/// The answer to a [`Query`].
+/// The response to a [`Query`].
 pub type QueryResult = Result<Report, Failure>;
 
-/// A change. The answer is an [`AdminResult`](super::admin::AdminResult).
+/// A change. The response is an [`AdminResult`](super::admin::AdminResult).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Command {

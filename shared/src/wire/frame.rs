@@ -1,33 +1,34 @@
-//! Length-prefixed, bounded frames: the only place that knows how bytes lie on a stream.
+//! Length-prefixed frames of bounded size. No other module depends on the stream layout.
 //!
 //! ```text
 //! | length u32 | kind u8 | correlation u64 | payload ... |      all big-endian; length counts what follows it
 //! ```
 //!
-//! A length is checked before anything is reserved for it, and no more is ever reserved than has arrived.
+//! The length is validated first, and memory is allocated only for bytes that have arrived.
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 use crate::key::{KEY_BYTES_MAX, VALUE_BYTES_MAX};
 
-/// Bytes of a frame before its payload, the length included.
+/// The size of a frame header, including the length prefix.
 pub const HEADER_BYTES: usize = 4 + KIND_AND_CORRELATION_BYTES;
 
 const KIND_AND_CORRELATION_BYTES: usize = 1 + 8;
 
-/// Longest payload: a record of several of the longest values, its key and its clocks.
+/// Maximum payload size. It fits a record with several maximum-size values, its key and its vector clocks.
 pub const PAYLOAD_BYTES_MAX: usize = 4 * VALUE_BYTES_MAX + 64 * KEY_BYTES_MAX;
 
-/// What a frame is to the conversation it belongs to.
+/// The type of a frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
-    /// Wants an [`Kind::Answer`] (or a [`Kind::Refusal`]) with the same correlation.
+    /// A request, which expects a [`Kind::Answer`] or [`Kind::Refusal`] with the same correlation id.
     Ask,
-    /// Answers the [`Kind::Ask`] of the same correlation.
+    /// The response to the [`Kind::Ask`] with the same correlation id.
     Answer,
-    /// Wants no answer.
+    /// A one-way message.
     Tell,
-    /// Says in words (UTF-8) why the ask of that correlation was not even read.
+    /// Rejects the request with the same correlation id without processing it. The payload is the reason, in
+    /// UTF-8.
     Refusal,
 }
 
@@ -55,42 +56,43 @@ impl Kind {
 /// One message on a stream.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Frame {
-    /// What it is to the conversation.
+    /// The frame type.
     pub kind: Kind,
-    /// Ties an answer to its ask; chosen by whoever asks, zero in a [`Kind::Tell`].
+    /// Matches a response to its request. The requester chooses it; it is zero in a [`Kind::Tell`].
     pub correlation: u64,
     /// An encoded message.
     pub payload: Bytes,
 }
 
-/// Bytes that are no frame. The stream cannot be read on: where the next frame starts is not known.
+/// A framing error. It is fatal for the stream, because the start of the next frame is unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NotAFrame {
     /// The length exceeds the limit.
     #[error("frame of {bytes} bytes exceeds the limit of {max}")]
     TooLong {
-        /// What the frame claims.
+        /// The declared length.
         bytes: usize,
-        /// What is allowed.
+        /// The limit.
         max: usize,
     },
-    /// The length leaves no room for kind and correlation.
+    /// The length is too small to hold the kind and the correlation id.
     #[error("frame of {0} bytes is shorter than its header")]
     TooShort(usize),
-    /// The kind is none.
+    /// The kind byte is invalid.
     #[error("unknown frame kind: {0}")]
     UnknownKind(u8),
 }
 
 impl Frame {
-    /// Appends the frame. A payload over [`PAYLOAD_BYTES_MAX`] is the caller's mistake and is reported.
+    /// Appends the frame to `out`. Fails if the payload exceeds [`PAYLOAD_BYTES_MAX`].
     pub fn encode(&self, out: &mut BytesMut) -> Result<(), NotAFrame> {
         self.encode_header(out)?;
         out.put_slice(&self.payload);
         Ok(())
     }
 
-    /// Appends all but the payload, for whoever writes that without copying it. Refuses what [`Self::encode`] refuses.
+    /// Like [`Self::encode`], but appends only the header, so that the caller can write the payload without
+    /// copying it.
     pub fn encode_header(&self, out: &mut BytesMut) -> Result<(), NotAFrame> {
         if self.payload.len() > PAYLOAD_BYTES_MAX {
             return Err(NotAFrame::TooLong { bytes: self.payload.len(), max: PAYLOAD_BYTES_MAX });
@@ -100,7 +102,7 @@ impl Frame {
     }
 }
 
-/// What stands before a payload of so many bytes.
+/// Encodes the header for a payload of the given size.
 pub fn header(kind: Kind, correlation: u64, payload_bytes: usize) -> [u8; HEADER_BYTES] {
     let mut header = [0; HEADER_BYTES];
     let length = u32::try_from(KIND_AND_CORRELATION_BYTES + payload_bytes).unwrap_or(u32::MAX);
@@ -110,7 +112,7 @@ pub fn header(kind: Kind, correlation: u64, payload_bytes: usize) -> [u8; HEADER
     header
 }
 
-/// Cuts a stream of bytes into frames.
+/// Splits a byte stream into frames.
 #[derive(Debug)]
 pub struct FrameDecoder {
     arrived: BytesMut,
@@ -118,17 +120,17 @@ pub struct FrameDecoder {
 }
 
 impl FrameDecoder {
-    /// A decoder that refuses payloads longer than this (never more than [`PAYLOAD_BYTES_MAX`]).
+    /// Creates a decoder with a payload size limit, which is capped at [`PAYLOAD_BYTES_MAX`].
     pub fn new(payload_bytes_max: usize) -> Self {
         Self { arrived: BytesMut::new(), payload_bytes_max: payload_bytes_max.min(PAYLOAD_BYTES_MAX) }
     }
 
-    /// Takes what has arrived.
+    /// Buffers received bytes.
     pub fn push(&mut self, bytes: &[u8]) {
         self.arrived.extend_from_slice(bytes);
     }
 
-    /// The next whole frame; `None` until more has arrived.
+    /// Returns the next complete frame, or `None` if more bytes are needed.
     pub fn next_frame(&mut self) -> Result<Option<Frame>, NotAFrame> {
         let Some(length) = self.arrived.first_chunk::<4>().map(|bytes| u32::from_be_bytes(*bytes)) else {
             return Ok(None);
@@ -152,7 +154,7 @@ impl FrameDecoder {
         Ok(Some(Frame { kind, correlation, payload: frame }))
     }
 
-    /// Whether the stream ended in the middle of a frame, if it ended now.
+    /// Whether undecoded bytes remain. At the end of a stream, that means a truncated frame.
     pub fn is_inside_a_frame(&self) -> bool {
         !self.arrived.is_empty()
     }

@@ -1,50 +1,51 @@
-//! Hints as operators see them: what a node keeps for absent owners, and what becomes of it (Dynamo §4.6).
+//! The operator's view of hinted handoff: the writes that a node holds for unavailable owners (Dynamo §4.6).
 
 use serde::{Deserialize, Serialize};
 
 use crate::id::NodeId;
 
-/// What one node keeps for others, and what administrators have had it give up.
+/// One node's pending hints and `hint drop` tasks.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct HintsView {
-    /// By owner; those for whom nothing is kept are left out.
+    /// Pending hints by owner. Owners without hints are omitted.
     pub kept: Vec<HintsKept>,
-    /// The last giving up for each owner, by owner.
+    /// The latest drop for each owner.
     pub drops: Vec<HintDrop>,
 }
 
-/// What is kept for one owner.
+/// The pending hints for one owner.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HintsKept {
-    /// For whom.
+    /// The target of the hints.
     pub owner: NodeId,
-    /// How many rows.
+    /// The number of hints.
     pub count: u64,
-    /// How many bytes they take; marks that an owner lacks a row take next to none. `None`: the node does not know.
+    /// Their total size in bytes, if known. Marks, which only record that the owner lacks a row, take almost
+    /// no space.
     pub bytes: Option<u64>,
-    /// For how long something has been kept for this owner without a break, in milliseconds: no hint is older.
+    /// How long the queue has been non-empty, in milliseconds. This bounds the age of the hints.
     pub kept_ms: u64,
-    /// Whether something was there already when the node started, so that it may be older than that.
+    /// Whether hints already existed when the node started, so that they may be older than `kept_ms`.
     pub is_older: bool,
-    /// Of the hand-off that is under way: how many it has delivered. `None`: none is.
+    /// The number of hints that the current handoff has delivered. `None` if none is running.
     pub delivered: Option<u64>,
 }
 
-/// The giving up of what is kept for one owner. It lives in the node's memory.
+/// The progress of dropping the hints for one owner. It is not persisted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HintDrop {
-    /// For whom it was kept.
+    /// The target of the hints.
     pub owner: NodeId,
-    /// Whether it is forgotten although nobody has confirmed it.
+    /// Whether hints are deleted without confirmation from other owners.
     pub accepts_loss: bool,
-    /// When it was begun, in milliseconds since 1970, by the node's clock.
+    /// The start time by the node's clock, in Unix milliseconds.
     pub started_ms: u64,
-    /// When it ended; `None`: it is under way.
+    /// The end time. `None` while the drop is running.
     pub ended_ms: Option<u64>,
-    /// How many were forgotten.
+    /// The number of hints deleted.
     pub forgotten: u64,
-    /// How many stay, because too few of the other owners could confirm them.
+    /// The number of hints retained because too few other owners confirmed them.
     pub stays: u64,
-    /// Why some stay, or why it ended before everything was looked at.
+    /// Why hints were retained, or why the drop ended early.
     pub reason: Option<String>,
 }

@@ -11,7 +11,7 @@ use crate::key::Value;
 /// A counter with this many totals should be compacted: each node incarnation that increments it leaves one.
 pub const COUNTER_TOTALS_WARNING: usize = 256;
 
-/// The answer to [`Verb::Inspect`](super::rpc::Verb::Inspect).
+/// The response to [`Verb::Inspect`](super::rpc::Verb::Inspect).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Inspection {
@@ -22,7 +22,7 @@ pub struct Inspection {
 }
 
 impl Inspection {
-    /// An inspection of these parts.
+    /// Creates an inspection result.
     pub fn new(replicas: Vec<Replica>, merged: Stored) -> Self {
         Self { replicas, merged }
     }
@@ -43,7 +43,7 @@ pub struct Replica {
 }
 
 impl Replica {
-    /// A response of these parts.
+    /// Creates a replica's entry.
     pub fn new(node: NodeId, is_owner: bool, is_current: bool, stored: Result<Stored, String>) -> Self {
         Self { node, is_owner, is_current, stored }
     }
@@ -80,7 +80,7 @@ pub struct Contribution {
 }
 
 impl Contribution {
-    /// An entry of these parts.
+    /// Creates an entry.
     pub fn new(element: Element, dot: ClockEntry) -> Self {
         Self { element, dot }
     }
@@ -102,14 +102,14 @@ pub enum Element {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct TtlChange {
-    /// When the key expires, in milliseconds since 1970.
+    /// When the key expires, in Unix milliseconds.
     pub expires_ms: Option<u64>,
     /// The write.
     pub dot: ClockEntry,
 }
 
 impl TtlChange {
-    /// A change of these parts.
+    /// Creates a TTL change.
     pub fn new(expires_ms: Option<u64>, dot: ClockEntry) -> Self {
         Self { expires_ms, dot }
     }

@@ -1,4 +1,4 @@
-//! The look plane: what a node says of itself. Nothing asked here changes anything.
+//! The look plane: read-only status requests.
 
 use std::net::SocketAddr;
 
@@ -21,12 +21,12 @@ use crate::wire::repair::{Comparison, QuarantinePage, Reaping, RepairStatus};
 use crate::wire::telemetry::{Page, Since};
 use crate::wire::vitals::Vitals;
 
-/// What an onlooker may ask.
+/// A read-only status request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Look {
-    /// Who the node is; answered even while it waits for a cluster.
+    /// The node's identity. Available before the node has joined a cluster.
     Whoami,
-    /// The declared state.
+    /// The cluster map.
     Map,
     /// The node's own view of itself and of the others.
     Status,
@@ -34,106 +34,108 @@ pub enum Look {
     Cluster,
     /// Which nodes hold each partition, and in which phase it is.
     Ring,
-    /// What a plan would do.
+    /// A preview of a ring change.
     Plan {
-        /// Of these changes on top of what is staged; empty: of what is staged.
+        /// Changes to apply on top of the staged ones. May be empty.
         changes: Vec<Change>,
     },
-    /// Ways to balance what is there, side by side.
+    /// Alternative plans for rebalancing the ring.
     Propose {
-        /// What counts.
+        /// The goal to optimise for.
         objective: Objective,
-        /// At most so many replicas may move; `None`: as many as it takes.
+        /// Maximum number of replicas to move. `None` is unlimited.
         moves_max: Option<u32>,
     },
-    /// The partitions that this node takes in or gives up at this moment.
+    /// The node's current incoming and outgoing partition transfers.
     Transfers,
-    /// What the node measured, second by second; answered even while it waits for a cluster.
+    /// The node's per-second metrics. Available before the node has joined a cluster.
     Telemetry(Since),
-    /// The node's audit: administrative changes and refusals; answered even while it waits for a cluster.
+    /// The node's audit log of administrative changes and rejections. Available before the node has joined a
+    /// cluster.
     Audit {
-        /// Lines after the one of this number; zero: from the first that is kept.
+        /// Only lines after this sequence number. Zero starts at the oldest retained line.
         after: u64,
-        /// At most so many; fewer if they are long.
+        /// Maximum number of lines. Fewer are returned if they are long.
         limit: u32,
     },
     /// The keys with siblings that this node holds.
     Conflicts(ConflictsAsked),
-    /// How this node's repairs stand, and what holds up the reaping of deleted keys.
+    /// The status of the node's repairs and tombstone collection.
     Repair,
-    /// Records that this node has set aside.
+    /// The node's quarantined records.
     Quarantine {
-        /// Only those after this one, in the order of the ring.
+        /// Only keys after this one in token order.
         after: Option<(BucketId, Key)>,
-        /// At most so many.
+        /// The page size.
         limit: u32,
     },
-    /// What this node keeps for absent owners.
+    /// The hints that the node holds for unavailable owners.
     Hints,
-    /// The access tokens that are in force.
+    /// The valid access tokens.
     Tokens(#[serde(with = "MessageSince::<2>")] ()),
 }
 
-/// What it is told.
+/// The result of a successful [`Look`] request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Seen {
-    /// To [`Look::Whoami`].
+    /// The response to [`Look::Whoami`].
     Whoami(Whoami),
-    /// To [`Look::Map`].
+    /// The response to [`Look::Map`].
     Map(Box<ClusterMap>),
-    /// To [`Look::Status`].
+    /// The response to [`Look::Status`].
     Status(Box<NodeStatus>),
-    /// To [`Look::Cluster`].
+    /// The response to [`Look::Cluster`].
     Cluster(Box<ClusterView>),
-    /// To [`Look::Ring`].
+    /// The response to [`Look::Ring`].
     Ring(Box<RingView>),
-    /// To [`Look::Plan`].
+    /// The response to [`Look::Plan`].
     Plan(Box<Plan>),
-    /// To [`Look::Propose`], at least two.
+    /// The response to [`Look::Propose`]: at least two proposals.
     Proposals(Vec<Proposal>),
-    /// To [`Look::Transfers`], by partition.
+    /// The response to [`Look::Transfers`], by partition.
     Transfers(Vec<Transfer>),
-    /// To [`Look::Telemetry`].
+    /// The response to [`Look::Telemetry`].
     Telemetry(Box<Page>),
-    /// To [`Look::Audit`], in order; empty: there are no more.
+    /// The response to [`Look::Audit`], in order. Empty at the end of the log.
     Audit(Vec<AuditLine>),
-    /// To [`Look::Conflicts`].
+    /// The response to [`Look::Conflicts`].
     Conflicts(Box<ConflictsPage>),
-    /// To [`Look::Repair`].
+    /// The response to [`Look::Repair`].
     Repair(Box<RepairStatus>),
-    /// To [`Look::Quarantine`].
+    /// The response to [`Look::Quarantine`].
     Quarantine(Box<QuarantinePage>),
-    /// To [`Look::Hints`].
+    /// The response to [`Look::Hints`].
     Hints(Box<HintsView>),
-    /// To [`Look::Tokens`].
+    /// The response to [`Look::Tokens`].
     Tokens(#[serde(with = "MessageSince::<2>")] Vec<AccessToken>),
 }
 
-/// The answer to a [`Look`].
+/// The response to a [`Look`].
 pub type LookResult = Result<Seen, Failure>;
 
-/// Who a node is.
+/// A node's identity.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Whoami {
-    /// Its cluster, by its certificate.
+    /// The cluster id in the node's certificate.
     pub cluster: ClusterId,
-    /// Its id, by its certificate.
+    /// The node id in the certificate.
     pub node: NodeId,
-    /// Its name, by its certificate.
+    /// The node name in the certificate.
     pub name: Name,
-    /// Where it says that others reach it.
+    /// The advertised address.
     pub address: SocketAddr,
-    /// Its failure zone, by its configuration.
+    /// The configured zone (failure domain).
     pub zone: Name,
-    /// Which start of it this is.
+    /// The current incarnation.
     pub boot: Boot,
-    /// The version of the declared state that it has; `None`: it waits, with an empty store.
+    /// The node's metadata version. `None` if it is uninitialised, with an empty store.
     pub state_version: Option<u64>,
     /// The version of the program.
     pub program: String,
-    /// The serial number of the certificate that it shows, lower-case hexadecimal digits; filled in by whoever has it.
+    /// The serial number of the node's certificate, in lowercase hexadecimal. Set by the layer that holds the
+    /// certificate.
     pub serial: Option<String>,
-    /// The newest protocol that it speaks.
+    /// The newest supported protocol.
     #[serde(with = "InfoSince::<2>")]
     pub speaks: Protocol,
 }
@@ -145,130 +147,133 @@ impl Whoami {
     }
 }
 
-/// What one node observes of another. Its own observation, never gossiped as truth.
+/// A peer's state according to one node's failure detector. It is a local observation, never gossiped as
+/// fact.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Liveness {
-    /// It answers.
+    /// The peer responds.
     Up,
-    /// It has missed an answer.
+    /// The peer has missed a response.
     Suspect,
-    /// It has not answered for longer than the bound.
+    /// The peer has not responded within the failure timeout.
     Down,
 }
 
 /// A node's status.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeStatus {
-    /// Who.
+    /// The node's identity.
     pub whoami: Whoami,
-    /// For how long it has been running, in milliseconds.
+    /// Uptime in milliseconds.
     pub uptime_ms: u64,
-    /// How it sees every other member.
+    /// The node's view of every other member.
     pub peers: Vec<PeerStatus>,
-    /// How many partitions it holds a replica of.
+    /// The number of partitions that the node replicates.
     pub partitions_owned: u32,
-    /// In how many of them its "not found" counts (rule P7).
+    /// The number of those that have caught up, so that a "not found" counts towards R (rule P7).
     pub partitions_compared: u32,
-    /// What of the deleted waits to be reaped, and what holds it up.
+    /// The backlog and blockers of tombstone collection.
     pub reaping: Reaping,
-    /// What it keeps, and what it could keep.
+    /// Storage usage and capacity.
     pub store: StoreStatus,
-    /// What happened since it started.
+    /// Event counts since the node started.
     pub counters: Counters,
-    /// `Some`: it was told to leave its work to others.
+    /// Drain progress, if the node is draining.
     pub drain: Option<DrainStatus>,
-    /// Comparisons with other nodes that it has under way, the oldest first.
+    /// Running anti-entropy exchanges, oldest first.
     #[serde(default)]
     pub comparisons: Vec<Comparison>,
-    /// Partitions in which nothing that it answers counts: it lost what it held of them, and is not refilled yet (rule P7).
+    /// Partitions that lost data and have not been rebuilt yet. The node's responses for them do not count
+    /// (rule P7).
     #[serde(default)]
     pub lacking: Vec<PartitionId>,
-    /// How much of the time its store gives to what no client waits for, in percent; it depends on what requests need. `None`: it is of an
-    /// older release.
+    /// The percentage of the store's time available to background work, which adapts to the request load.
+    /// `None` for older releases.
     #[serde(default, with = "InfoSince::<2>")]
     pub background_percent: Option<u8>,
-    /// Its machine and its recent past. `None`: it is of an older release.
+    /// Host details and recent events. `None` for older releases.
     #[serde(default, with = "InfoSince::<2>")]
     pub vitals: Option<Box<Vitals>>,
 }
 
-/// How far a node is that leaves its work to others.
+/// The progress of a draining node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DrainStatus {
-    /// For how long it has done so, in milliseconds.
+    /// The time since the drain started, in milliseconds.
     pub since_ms: u64,
-    /// Requests that it still coordinates.
+    /// Requests that the node is still coordinating.
     pub coordinating: u64,
-    /// Hints that it still keeps for members that answer, and that are on their way to them.
+    /// Hints that it has yet to deliver to live members.
     pub hints: u64,
 }
 
 impl DrainStatus {
-    /// Whether nothing is left to wait for: hints for members that are away stay on its disk.
+    /// Whether the drain is complete. Hints for members that are down stay on disk and do not count.
     pub fn is_drained(&self) -> bool {
         self.coordinating == 0 && self.hints == 0
     }
 }
 
-/// How one node sees another.
+/// One node's view of a peer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeerStatus {
-    /// The other.
+    /// The peer.
     pub node: NodeId,
-    /// What is observed.
+    /// The peer's liveness.
     pub liveness: Liveness,
-    /// Since when it has been so, in milliseconds.
+    /// The time since `liveness` last changed, in milliseconds.
     pub since_ms: u64,
-    /// How many hints are kept for it here.
+    /// The number of hints held for the peer.
     pub hints: u64,
-    /// The version of the declared state that it was last heard to have.
+    /// The peer's last known metadata version.
     pub state_version: Option<u64>,
-    /// Two machines speak as this node, by turns: where they say that they are.
+    /// The advertised addresses of two hosts that alternately use this identity, which indicates a cloned
+    /// node.
     #[serde(default, with = "InfoSince::<2>")]
     pub machines: Option<[SocketAddr; 2]>,
 }
 
-/// A node's store.
+/// A node's storage statistics.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct StoreStatus {
     /// Records held as an owner, tombstones included.
     pub records: u64,
-    /// Bytes of these records, without their keys: what would travel if all of them moved.
+    /// The size of these records without their keys, which is the amount that moving them would transfer.
     pub stored_bytes: u64,
     /// Keys that have siblings.
     pub conflicts: u64,
-    /// Hints held for others.
+    /// Hints held for other nodes.
     pub hints: u64,
-    /// Records that were set aside.
+    /// Quarantined records.
     pub quarantined: u64,
-    /// Bytes that the store takes on the disk.
+    /// The store's size on disk, in bytes.
     pub disk_used_bytes: u64,
-    /// Bytes that are free on that disk.
+    /// Free space on that disk, in bytes.
     pub disk_free_bytes: u64,
-    /// Why writes are refused, where they are.
+    /// The reason why the store rejects writes, if it does.
     pub refuses_writes: Option<String>,
-    /// What the storage engine does behind the writes.
+    /// The storage engine's background activity.
     #[serde(default)]
     pub compaction: CompactionStatus,
 }
 
-/// What a storage engine does behind the writes: compactions, and what it has still to write out of memory.
+/// The storage engine's compactions and pending flushes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct CompactionStatus {
-    /// How many compactions run now.
+    /// The number of running compactions.
     pub running: u32,
-    /// How many have ended since the node started.
+    /// The number of compactions completed since the node started.
     pub ended: u64,
-    /// How long all of these took together, in milliseconds.
+    /// The total duration of the completed compactions, in milliseconds.
     pub ended_ms: u64,
-    /// How many sealed memtables wait to be written to the disk.
+    /// The number of sealed memtables waiting to be flushed.
     pub flushes_waiting: u32,
-    /// How many journals lie on the disk; those that are full go when everything in them is written elsewhere.
+    /// The number of journal files. A full journal is deleted once all its writes are flushed.
     pub journals: u32,
 }
 
-/// Counts since the node started. Only ever grows in fields.
+/// Event counts since the node started. Fields are never removed.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Counters {
     /// Gets coordinated.
@@ -279,75 +284,75 @@ pub struct Counters {
     pub failures: u64,
     /// Requests refused as malformed, oversized, out of range, forged or foreign.
     pub refused_requests: u64,
-    /// Connections refused: no certificate, another authority, a wrong role, expired.
+    /// Connections rejected for a missing or expired certificate, an unknown CA or a wrong role.
     pub refused_connections: u64,
-    /// Streams closed because they carried what is no frame.
+    /// Streams closed because of a framing error.
     pub malformed_frames: u64,
     /// Puts that left a key with siblings.
     pub siblings_made: u64,
-    /// Stale replicas that a get sent the newest record to.
+    /// Read repairs sent to stale replicas.
     pub read_repairs: u64,
-    /// Hints taken in for others.
+    /// Hints stored for other nodes.
     pub hints_kept: u64,
-    /// Hints delivered to their owner, confirmed and forgotten.
+    /// Hints that their owner acknowledged, and that were then deleted.
     pub hints_delivered: u64,
-    /// Puts coordinated here as a fallback, no owner being reachable.
+    /// Puts coordinated as a fallback because no owner was reachable.
     pub fallback_puts: u64,
     /// Retries recognised by their request id, and not written twice.
     pub duplicate_requests: u64,
     /// Values lost to last-writer-wins.
     pub lww_losses: u64,
-    /// Superseded request ids forgotten before the hint window was over.
+    /// Superseded request ids evicted before the end of the hint window.
     pub superseded_overflow: u64,
-    /// Damaged records met.
+    /// Corrupt records found.
     pub damaged_records: u64,
-    /// Answers from replicas that were not allowed to count (rule P7).
+    /// Replica responses that did not count towards the quorum (rule P7).
     pub uncompared_answers: u64,
-    /// Requests of other nodes refused because they were of an older phase of a moving partition (rule P14).
+    /// Peer requests rejected because they used an earlier phase of a moving partition (rule P14).
     pub misplaced_requests: u64,
-    /// Records taken in by transfers.
+    /// Records received in partition transfers.
     pub transferred_records: u64,
-    /// Bytes of values taken in by transfers.
+    /// Value bytes received in partition transfers.
     pub transferred_bytes: u64,
-    /// Records of old copies given up.
+    /// Records deleted from old copies of moved partitions.
     pub swept_records: u64,
-    /// Hints delivered to present owners, their own being one no more.
+    /// Hints delivered to the current owners because their target was a former owner.
     pub hints_rerouted: u64,
-    /// Comparisons with other owners begun, on a schedule or on demand.
+    /// Anti-entropy exchanges started, scheduled or on demand.
     pub exchanges: u64,
-    /// Records taken in by such comparisons.
+    /// Records received in anti-entropy exchanges.
     pub repaired_records: u64,
-    /// Deleted or expired records reaped: gone from every owner (rule P9).
+    /// Deleted or expired records purged from every owner (rule P9).
     pub reaped_records: u64,
     /// Entries of dead actors retired from clocks (rule P6).
     pub retired_entries: u64,
-    /// Entries cut off clocks that had grown too long: each may make siblings of what is none (Dynamo §4.4).
+    /// Entries truncated from oversized vector clocks. Each can create false siblings (Dynamo §4.4).
     pub truncated_entries: u64,
-    /// Writes refused because their key has as many siblings as it may have.
+    /// Writes rejected at the sibling limit.
     pub sibling_refusals: u64,
-    /// Records of other nodes refused because they were read before a reap epoch (rule P9).
+    /// Records from peers rejected for an outdated purge epoch (rule P9).
     pub outdated_records: u64,
-    /// Records set aside.
+    /// Records quarantined.
     pub quarantined_records: u64,
     /// Records of deleted buckets removed.
     pub dropped_records: u64,
 }
 
 impl Counters {
-    /// What was counted since an earlier reading of the same start of the node.
+    /// The increase since an earlier reading from the same incarnation.
     #[must_use]
     pub fn since(&self, earlier: &Self) -> Self {
         self.combine(earlier, u64::saturating_sub)
     }
 
-    /// Both together.
+    /// The sum of both sets of counters.
     #[must_use]
     pub fn plus(&self, other: &Self) -> Self {
         self.combine(other, u64::saturating_add)
     }
 
     fn combine(&self, other: &Self, with: impl Fn(u64, u64) -> u64) -> Self {
-        // Every field by name: one that is added and forgotten here does not compile.
+        // Every field is listed, so that omitting a new one is a compile error.
         Self {
             gets: with(self.gets, other.gets),
             puts: with(self.puts, other.puts),

@@ -1,7 +1,7 @@
-//! The conversations: which planes there are, what their messages look like, and how messages become bytes.
+//! The wire protocol: planes, messages and their encoding.
 //!
-//! Each plane has an ALPN of its own, so that a certificate of the wrong role fails in the handshake and a plane's
-//! messages can get a new version alone. What nodes say to each other on [`Plane::Peer`] is `dynamo-core`'s.
+//! Each plane has its own ALPN identifier, so a certificate with the wrong role fails in the handshake, and
+//! planes can be versioned independently. The messages of [`Plane::Peer`] are defined in `dynamo-core`.
 
 pub mod access;
 pub mod admin;
@@ -42,24 +42,24 @@ use serde::de::DeserializeOwned;
 
 pub use protocol::Protocol;
 
-/// A conversation of its own: who may hold it is decided by the role in the certificate.
+/// A class of traffic with its own connections. A certificate's role determines which planes it may use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Plane {
-    /// Replication, gossip, comparison: node to node.
+    /// Node-to-node traffic: replication, gossip and anti-entropy.
     Peer,
-    /// get, put, delete, keys.
+    /// Data requests: get, put, delete and key listings.
     Client,
-    /// Status and telemetry; changes nothing.
+    /// Read-only status and telemetry.
     Look,
-    /// What changes the cluster.
+    /// Requests that change the cluster.
     Admin,
 }
 
 impl Plane {
-    /// All of them.
+    /// All planes.
     pub const ALL: [Self; 4] = [Self::Peer, Self::Client, Self::Look, Self::Admin];
 
-    /// The plane in this protocol, as the TLS handshake names it.
+    /// The TLS ALPN identifier for this plane and protocol version.
     pub fn alpn(self, protocol: Protocol) -> Vec<u8> {
         let plane = match self {
             Self::Peer => "peer",
@@ -70,53 +70,56 @@ impl Plane {
         format!("dynamo-{plane}/{protocol}").into_bytes()
     }
 
-    /// The plane and the protocol that an ALPN names.
+    /// Parses an ALPN identifier. `None` if it is not supported.
     pub fn from_alpn(alpn: &[u8]) -> Option<(Self, Protocol)> {
         let of = |plane: Self| Protocol::all().map(move |protocol| (plane, protocol));
         Self::ALL.into_iter().flat_map(of).find(|(plane, protocol)| plane.alpn(*protocol) == alpn)
     }
 }
 
-/// Bytes that are not the message they should be.
+/// A message cannot be decoded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotAMessage {
-    /// The encoding does not fit the type.
+    /// The bytes do not match the expected type.
     #[error("malformed {what}: {reason}")]
     Malformed {
-        /// Which message was expected.
+        /// The expected kind of message.
         what: &'static str,
-        /// What the decoder said.
+        /// The decoder's error message.
         reason: String,
     },
-    /// A whole message, and bytes after it.
+    /// Extra bytes follow a complete message.
     #[error("malformed {what}: {bytes} trailing bytes")]
     Trailing {
-        /// Which message was expected.
+        /// The expected kind of message.
         what: &'static str,
-        /// How many bytes are too many.
+        /// The number of trailing bytes.
         bytes: usize,
     },
 }
 
-/// Up to so many bytes a thread keeps of what it encoded a message in: most messages are smaller, and nobody should hold on to
-/// the largest.
+/// The largest encoding buffer that a thread retains. Most messages fit, and a large one must not pin its
+/// memory.
 const SCRATCH_BYTES_MAX: usize = 64 * 1024;
 
 thread_local! {
-    /// What messages are encoded in. Fields come a few bytes at a time, and a new vector would grow ten times for each message.
+    /// A reusable encoding buffer. Fields are written a few bytes at a time, so a new vector would reallocate
+    /// about ten times per message.
     static SCRATCH: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
 }
 
-/// A message as bytes (postcard: compact, no recursion of its own, the same bytes for the same message), for a reader who speaks the newest
-/// protocol: this very program. What others read goes through [`protocol::encode_for`].
+/// Encodes a message in the newest protocol, for this program to read. For other readers, use
+/// [`protocol::encode_for`].
+///
+/// The format is postcard, which is compact and deterministic, and adds no recursion of its own.
 ///
 /// # Panics
-/// Never: the newest protocol can say everything.
+/// Never: the newest protocol can represent every message.
 pub fn encode<T: Serialize>(message: &T) -> Bytes {
     protocol::encode_for(Protocol::NEWEST, message).expect("the newest protocol can say everything")
 }
 
-/// The message that the bytes of this very program are, to the last byte.
+/// Decodes the output of [`encode`]. Trailing bytes are an error.
 pub fn decode<T: DeserializeOwned>(what: &'static str, bytes: &[u8]) -> Result<T, NotAMessage> {
     protocol::decode_from(Protocol::NEWEST, what, bytes)
 }

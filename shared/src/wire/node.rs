@@ -46,7 +46,7 @@ pub struct NodeReport {
     pub integrity: StoreIntegrity,
 }
 
-/// What is wrong with a node's stored data. The default means nothing.
+/// Problems with a node's stored data. The default value has none.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct StoreIntegrity {
@@ -76,7 +76,7 @@ pub struct UnrecoveredLoss {
 pub struct PeerLink {
     /// The peer.
     pub node: NodeId,
-    /// Its name.
+    /// The peer's name.
     pub name: String,
     /// Smoothed round-trip time in microseconds; `None` without a connection.
     pub rtt_us: Option<u64>,
@@ -84,7 +84,7 @@ pub struct PeerLink {
     pub mtu: Option<u16>,
     /// Packets sent to the peer in the last 30 seconds, outages excluded.
     pub recent: PacketLoss,
-    /// The same since this node started.
+    /// Packets sent to the peer since this node started, outages excluded.
     pub total: PacketLoss,
     /// The result of path probes. They are sent only while the peer is silent or packets are lost.
     pub probe: Option<Probe>,
@@ -99,7 +99,7 @@ pub struct PeerLink {
     pub base_rtt_us: Option<u64>,
     /// UDP payload sent to the peer since this node started.
     pub sent_bytes: u64,
-    /// The same per second, over the last few seconds.
+    /// The send rate over the last few seconds.
     pub sent_bytes_per_second: u64,
 }
 
@@ -188,14 +188,14 @@ pub enum Probe {
 pub struct Outage {
     /// The cause, as far as it is known.
     pub kind: OutageKind,
-    /// When the peer was last heard before.
+    /// The time of the last contact before the outage.
     pub from_ms: u64,
-    /// When it was back; `None` while it is down.
+    /// When the peer returned. `None` while it is down.
     pub until_ms: Option<u64>,
 }
 
 impl Outage {
-    /// An outage.
+    /// Creates an outage record.
     pub fn new(kind: OutageKind, from_ms: u64, until_ms: Option<u64>) -> Self {
         Self { kind, from_ms, until_ms }
     }
@@ -222,9 +222,9 @@ pub struct BackupRecord {
     pub at_ms: u64,
     /// When it began, by the tool's clock. It is the same on all nodes.
     pub began_ms: u64,
-    /// The keys in it.
+    /// The number of keys.
     pub keys: u64,
-    /// Its size.
+    /// The size in bytes.
     pub bytes: u64,
     /// Whether it was limited to some buckets or to one node.
     pub is_partial: bool,
@@ -264,7 +264,7 @@ pub struct Setting {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Reload {
-    /// When.
+    /// The time of the reload.
     pub at_ms: u64,
     /// The settings that it changed.
     pub applied: Vec<String>,

@@ -1,4 +1,4 @@
-//! Operations, which live in the cluster, and the transfers that they are made of (Dynamo §4.9).
+//! Ring change operations, which the cluster runs, and their partition transfers (Dynamo §4.9).
 
 use serde::{Deserialize, Serialize};
 
@@ -6,110 +6,110 @@ use crate::id::{NodeId, OperationId, PlanId};
 use crate::token::PartitionId;
 use crate::wire::plan::{Author, Change};
 
-/// Where an operation stands.
+/// The state of an operation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum OperationState {
-    /// Partitions move, or wait for their turn.
+    /// Partitions are moving or queued.
     Running,
-    /// It is being taken back.
+    /// The operation is being rolled back.
     Cancelling,
-    /// Everything is in its new place, and old copies are gone.
+    /// All partitions have moved, and their old copies are deleted.
     Done,
-    /// It was taken back: every partition that was not handed over is where it was.
+    /// The operation was cancelled. Partitions that were not handed over are with their old owners.
     Cancelled,
 }
 
 impl OperationState {
-    /// Whether nothing more will happen.
+    /// Whether this is a final state.
     pub fn is_over(&self) -> bool {
         matches!(self, Self::Done | Self::Cancelled)
     }
 }
 
-/// Long work that the cluster carries out, whoever started it and whatever became of them.
+/// A long-running ring change. The cluster executes it independently of the client that started it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Operation {
-    /// Its name.
+    /// The operation id.
     pub id: OperationId,
-    /// The plan that it carries out.
+    /// The plan being executed.
     pub plan: PlanId,
-    /// What that plan was made of.
+    /// The plan's membership changes.
     pub changes: Vec<Change>,
-    /// Who committed it.
+    /// The administrator who committed the plan.
     pub author: Author,
-    /// When, by the clock of the node that was asked, in milliseconds since 1970.
+    /// The start time, in Unix milliseconds, by the clock of the node that handled the commit.
     pub started_ms: u64,
-    /// When it ended, by the clock of the node that saw it, in milliseconds since 1970.
+    /// The end time, in Unix milliseconds, by the clock of the node that recorded it.
     pub ended_ms: Option<u64>,
-    /// Where it stands.
+    /// The current state.
     pub state: OperationState,
-    /// Partitions that are to move.
+    /// The total number of partitions to move.
     pub partitions: u32,
-    /// Of those: not begun.
+    /// Partitions that have not started moving.
     pub waiting: u32,
-    /// New owners are being filled; old ones still answer.
+    /// Partitions whose new owners are receiving data, while the old owners still serve reads.
     pub joint: u32,
-    /// New owners answer; old copies are still there.
+    /// Partitions that the new owners serve, while old copies still exist.
     pub handed_over: u32,
-    /// Done with.
+    /// Partitions that have finished moving.
     pub settled: u32,
-    /// Nodes that still have old copies to give up.
+    /// Nodes that still have old copies to delete.
     pub dropping: Vec<NodeId>,
-    /// Why it does not move on, where that is known.
+    /// The reason why the operation is stalled, if known.
     pub stalled: Option<String>,
 }
 
 impl Operation {
-    /// The share of its partitions that new owners answer for, in thousandths; `None` if none is to move.
+    /// The share of partitions that the new owners serve, in thousandths. `None` if no partition moves.
     pub fn done_permille(&self) -> Option<u64> {
         ((u64::from(self.handed_over) + u64::from(self.settled)) * 1000).checked_div(self.partitions.into())
     }
 }
 
-/// What one node does for an operation with one partition.
+/// One node's progress in moving one partition.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Transfer {
-    /// Which.
+    /// The partition.
     pub partition: PartitionId,
-    /// For which operation.
+    /// The operation that the transfer belongs to.
     pub operation: OperationId,
-    /// Who is read from at this moment, or gives the copy up.
+    /// The node that is currently sending the data, or dropping its old copy.
     pub source: Option<NodeId>,
-    /// Who takes it in; who answers this.
+    /// The receiving node, which reports this transfer.
     pub target: NodeId,
-    /// How far it is.
+    /// The current stage.
     pub stage: TransferStage,
-    /// Records taken in or given up.
+    /// Records received or deleted.
     pub records: u64,
-    /// Bytes taken in or given up.
+    /// Bytes received or deleted.
     pub bytes: u64,
-    /// Bytes that there are, by the reports of the other owners; an estimate.
+    /// The partition's size in bytes, estimated from the other owners' reports.
     pub bytes_expected: u64,
-    /// For how long it has been in this stage, in milliseconds.
+    /// The time spent in this stage, in milliseconds.
     pub stage_ms: u64,
 }
 
-/// How far a transfer is.
+/// The stage of a partition transfer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum TransferStage {
-    /// It waits for its turn among the others.
+    /// Waiting behind other transfers.
     Queued,
-    /// It waits until enough old owners refuse requests of the old phase.
+    /// Waiting until enough old owners reject requests of the old phase.
     Fencing,
-    /// Records are taken in.
+    /// Receiving records.
     Filling,
     /// Transfers are paused.
     Paused,
-    /// It does not move.
+    /// Making no progress.
     Stalled {
-        /// Why.
+        /// The cause of the stall.
         reason: String,
     },
-    /// Everything is here; the cluster has still to hand over.
+    /// All records have arrived, and the handover is pending.
     Filled,
-    /// An old copy: its new owners compare once more before it goes.
+    /// The new owners are repairing from an old copy one last time before it is deleted.
     Verifying,
     /// An old copy is being deleted.
     Dropping,

@@ -13,7 +13,7 @@ use crate::id::Name;
 /// [`Failure`] cannot grow, so a quota error is a `Refused` that starts with this.
 const QUOTA_EXCEEDED: &str = "quota exceeded";
 
-/// A bucket's further settings.
+/// Additional settings of a bucket.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct BucketOptions {
@@ -84,7 +84,7 @@ impl BucketOptionsPatch {
     }
 }
 
-/// A token's further settings.
+/// Additional settings of a token.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct TokenOptions {

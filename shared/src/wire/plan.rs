@@ -1,62 +1,62 @@
-//! Changes of the ring, staged and planned: what an administrator asks for, and what it would do (Dynamo §4.9).
+//! Staged ring changes, and the plans that preview their effect (Dynamo §4.9).
 //!
-//! Nodes are named by people's names here; the node that is asked finds out whom they mean.
+//! Changes refer to nodes by name. The node that receives the request resolves the names.
 
 use serde::{Deserialize, Serialize};
 
 use crate::id::{ClusterId, Name, NodeId, PlanId};
 use crate::token::PartitionId;
 
-/// One change that an administrator wants.
+/// A membership change that an administrator requests.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Change {
-    /// A waiting node becomes a member.
+    /// Adds a pending node as a member.
     Join {
-        /// Its name, by its certificate.
+        /// The name in the node's certificate.
         node: Name,
-        /// Its share relative to the others'; at least 1.
+        /// The node's relative share of the ring. At least 1.
         weight: u32,
-        /// Its zone; `None`: the one of its configuration.
+        /// The node's zone. Defaults to the zone in its configuration.
         zone: Option<Name>,
     },
-    /// A living member hands over everything it holds, and goes.
+    /// Decommissions a live member, which first hands over all its data.
     Leave {
-        /// Which.
+        /// The member that leaves.
         node: Name,
     },
-    /// A waiting node takes the place of a member that is lost: its partitions, weight and zone.
+    /// Replaces a lost member with a pending node, which inherits its partitions, weight and zone.
     Replace {
         /// The lost member.
         node: Name,
-        /// The waiting node.
+        /// The pending node.
         by: Name,
     },
-    /// A lost member is struck off; what it held is made anew from the other replicas.
+    /// Removes a lost member. Its replicas are rebuilt from the remaining ones.
     Remove {
-        /// Which.
+        /// The lost member.
         node: Name,
     },
-    /// A member's share changes.
+    /// Changes a member's weight.
     Weight {
-        /// Which.
+        /// The member.
         node: Name,
-        /// Its share relative to the others'; at least 1.
+        /// The new relative share of the ring. At least 1.
         weight: u32,
     },
-    /// A member's failure zone is another.
+    /// Moves a member to another zone.
     Zone {
-        /// Which.
+        /// The member.
         node: Name,
-        /// The zone.
+        /// The new zone.
         zone: Name,
-        /// Whether no member is in that zone yet: a mistyped zone must not pass for a new one.
+        /// Confirms that the zone has no members yet, so that a typo cannot create a zone.
         is_new: bool,
     },
 }
 
 impl Change {
-    /// The member or waiting node that it is about.
+    /// The member or pending node that the change applies to.
     pub fn node(&self) -> &Name {
         match self {
             Self::Join { node, .. }
@@ -68,7 +68,7 @@ impl Change {
         }
     }
 
-    /// Whether this node has a part in it, also as the one that takes another's place.
+    /// Whether the change involves this node, including as a replacement.
     pub fn concerns(&self, name: &Name) -> bool {
         self.node() == name || matches!(self, Self::Replace { by, .. } if by == name)
     }
@@ -90,7 +90,7 @@ impl std::fmt::Display for Change {
     }
 }
 
-/// Who asked for something: by the certificate, and from where.
+/// The author of a change, identified by certificate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Author {
     /// The name in the certificate.
@@ -99,149 +99,150 @@ pub struct Author {
     pub serial: String,
 }
 
-/// A change that waits to be committed.
+/// A change that is staged but not committed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Staged {
-    /// Counts staged changes of the cluster; never used again.
+    /// A cluster-wide sequence number, which is never reused.
     pub number: u64,
-    /// What.
+    /// The change.
     pub change: Change,
-    /// Who staged it.
+    /// The administrator who staged it.
     pub author: Author,
-    /// When, by the clock of the node that was asked, in milliseconds since 1970.
+    /// When it was staged, in Unix milliseconds, by the clock of the node that handled the request.
     pub staged_ms: u64,
 }
 
-/// What committing would do. Deterministic: every node makes the same plan of the same state (invariant M2).
+/// A preview of a commit. Every node computes the same plan from the same metadata (invariant M2).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Plan {
-    /// Names base, changes and result.
+    /// A hash of the base ring, the changes and the result.
     pub id: PlanId,
-    /// The cluster that it is for.
+    /// The cluster that the plan applies to.
     pub cluster: ClusterId,
-    /// The version of the ring that it starts from.
+    /// The ring version that the plan starts from.
     pub base_ring_version: u64,
-    /// What it carries out, in order.
+    /// The changes, in order.
     pub changes: Vec<Change>,
-    /// Every node that is a member before or after, by name.
+    /// The effect on each node that is a member before or after, sorted by name.
     pub shares: Vec<Share>,
-    /// Who sends to whom.
+    /// The transfers between each pair of nodes.
     pub pairs: Vec<Pair>,
     /// Partitions whose replica list changes.
     pub moves: Vec<Move>,
-    /// How many replicas get a new place.
+    /// The number of replicas that move.
     pub replicas_moved: u32,
-    /// The fewest that any plan to these shares could move (rule P13).
+    /// The minimum number of moves that achieves the same shares (rule P13).
     pub replicas_moved_least: u32,
     /// The estimated time to copy the data, in milliseconds. Nodes before 0.3 give `None` without a transfer limit.
     pub time_ms: Option<u64>,
-    /// The least live replicas that any partition has on the way, as the answering node sees it.
+    /// The lowest number of live replicas of any partition during the change, in the responding node's view.
     pub live_replicas_least: u8,
-    /// Some partitions that come down to that.
+    /// Examples of partitions that reach this minimum.
     pub live_replicas_examples: Vec<PartitionId>,
-    /// Partitions whose replicas lie in as many zones as there can be, before.
+    /// The number of partitions that span as many zones as possible, before the change.
     pub zoned_before: u32,
-    /// The same, after.
+    /// The number of partitions that span as many zones as possible, after the change.
     pub zoned_after: u32,
-    /// Largest load over its ideal, less one, in thousandths, before.
+    /// How far the most loaded node exceeds its ideal share before the change, in thousandths.
     pub skew_before_permille: u32,
-    /// The same, after.
+    /// How far the most loaded node exceeds its ideal share after the change, in thousandths.
     pub skew_after_permille: u32,
-    /// What stands in the way of a commit.
+    /// Conditions that prevent the commit.
     pub blockers: Vec<Blocker>,
-    /// What an operator should know.
+    /// Warnings for the operator.
     pub warnings: Vec<String>,
 }
 
-/// One node's part in a plan.
+/// The effect of a plan on one node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Share {
-    /// Which.
+    /// The node id.
     pub node: NodeId,
-    /// Its name.
+    /// The node name.
     pub name: Name,
-    /// Its zone, afterwards.
+    /// The zone after the change.
     pub zone: Name,
-    /// Its weight; zero: not a member then.
+    /// The weight before the change. Zero for a joining node.
     pub weight_before: u32,
-    /// Its weight; zero: not a member any more.
+    /// The weight after the change. Zero for a departing node.
     pub weight_after: u32,
-    /// Replicas held.
+    /// The replica count before the change.
     pub replicas_before: u32,
-    /// Replicas held.
+    /// The replica count after the change.
     pub replicas_after: u32,
-    /// Replicas that it takes in.
+    /// Replicas that the node gains.
     pub replicas_in: u32,
-    /// Replicas that it gives up.
+    /// Replicas that the node loses.
     pub replicas_out: u32,
-    /// Bytes that it takes in, as far as is known.
+    /// The estimated size of the gained replicas, in bytes.
     pub bytes_in: u64,
-    /// Bytes that it gives up, as far as is known.
+    /// The estimated size of the lost replicas, in bytes.
     pub bytes_out: u64,
-    /// Bytes on its disk when it has taken everything in and given nothing up yet; `None`: it has not reported.
+    /// Peak disk usage in bytes: after receiving all new data and before deleting any. `None` if the node has
+    /// not reported.
     pub disk_peak_bytes: Option<u64>,
-    /// Bytes free on its disk now; `None`: it has not reported.
+    /// Current free disk space in bytes. `None` if the node has not reported.
     pub disk_free_bytes: Option<u64>,
 }
 
-/// What goes from one node to another.
+/// The planned transfers from one node to another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Pair {
-    /// Whose copy is given up, or, where it is lost, who is read from.
+    /// The previous owner or, if that is lost, the replica to read from.
     pub source: NodeId,
-    /// Who takes it in.
+    /// The receiving node.
     pub target: NodeId,
-    /// Partitions.
+    /// The number of partitions.
     pub partitions: u32,
-    /// Bytes, as far as is known.
+    /// The estimated size in bytes.
     pub bytes: u64,
 }
 
 /// A partition's replica list before and after.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Move {
-    /// Which.
+    /// The partition.
     pub partition: PartitionId,
-    /// In order.
+    /// The old replica list, in order.
     pub before: Vec<NodeId>,
-    /// In order.
+    /// The new replica list, in order.
     pub after: Vec<NodeId>,
 }
 
-/// Something that stands in the way of a commit.
+/// A condition that prevents a commit.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Blocker {
-    /// Whose; `None`: of the cluster as a whole.
+    /// The affected node. `None` if it concerns the whole cluster.
     pub node: Option<Name>,
     /// A stable name for scripts: `unreachable`, `disk`, `transfer`, `replicas`, `sources`.
     pub code: String,
-    /// What, and what to try.
+    /// A description, with a suggested fix.
     pub reason: String,
-    /// Some partitions that it concerns.
+    /// Examples of affected partitions.
     pub partitions: Vec<PartitionId>,
-    /// Whether an operator may insist.
+    /// Whether an operator can override it.
     pub may_insist: bool,
 }
 
-/// What a proposal is to be good at.
+/// The goal of a rebalancing proposal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Objective {
-    /// Shares by weight, as even as can be.
+    /// Match the nodes' weights as closely as possible.
     Load,
-    /// Few bytes over the network.
+    /// Minimise the bytes transferred.
     Bytes,
-    /// Few replicas with a new place.
+    /// Minimise the number of replicas moved.
     Moves,
 }
 
-/// A way to balance, with what it would do.
+/// A suggested way to rebalance the ring.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Proposal {
-    /// A word for it.
+    /// A short name.
     pub title: String,
-    /// Why one would want it.
+    /// The rationale.
     pub why: String,
-    /// Staging these gives this plan.
+    /// The resulting plan. Stage its changes to adopt the proposal.
     pub plan: Plan,
 }

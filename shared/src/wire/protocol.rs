@@ -1,22 +1,27 @@
-//! How messages and stored rows grow while releases understand each other.
+//! Protocol versioning, which lets messages and stored rows evolve while releases stay compatible.
 //!
-//! The encoding has no names and no lengths: a reader who expects one field more takes the next value for it. So every form that was
-//! ever released has a number, the [`Protocol`], and both sides of a conversation use the same.
+//! The encoding is not self-describing: a reader that expects an extra field would consume the next value. So
+//! every released format has a version number, the [`Protocol`], and both ends of a connection use the same
+//! one.
 //!
-//! - **On a link**, the TLS handshake names the plane with its protocol (`dynamo-peer/2`). Whoever dials offers all that it speaks,
-//!   and the newest that both speak holds for as long as the link does. A message that an older end would get wrong is not sent, and
-//!   whoever asked is told which node is too old.
-//! - **In what a node keeps of itself, and wherever bytes are hashed**, [`encode_oldest`] takes the oldest protocol that can say it, and the row's first byte
-//!   names the form. What uses nothing new is written as it always was, so that an older release can still open the store.
-//! - **In a cluster**, the declared state names the oldest protocol that every member has to speak. `upgrade finish` raises it once
-//!   all of them do, when nobody wants to go back. Before that no version of the state may say what only a newer protocol can. A node that
-//!   joins has to speak it too. A new cluster begins with what all its nodes speak.
-//! - **Records**, and whatever else is compared by its bytes, cannot grow: two releases would take equal replicas for different ones. What
-//!   they lack needs a form of its own, and the cluster's protocol before anybody writes it.
+//! - **Connections** negotiate it in the TLS handshake, together with the plane (`dynamo-peer/2`). The
+//!   dialler offers every version that it supports, and the newest common one applies for the life of the
+//!   connection. A message that an older peer would misread is not sent, and the caller gets an error that
+//!   names that node.
+//! - **A node's persistent state, and anything that is hashed,** uses [`encode_oldest`], and the row's first
+//!   byte records the format. Data that uses no new feature keeps its encoding, so that an older release can
+//!   still open the store.
+//! - **The cluster metadata** records the protocol that every member, including a joining one, must support.
+//!   It may contain nothing that needs a newer one. `upgrade finish` raises it once all members are upgraded
+//!   and no rollback is needed. A new cluster starts at the newest version that all its nodes support.
+//! - **Records**, and anything else that is compared byte for byte, cannot gain fields: two releases would
+//!   see equal replicas as different. An extension needs its own format, which may be written only once the
+//!   cluster's protocol allows it.
 //!
-//! # What changes a message
-//! What was released stays as it is: no field is taken away, moved, or given another type. What is new comes at the end of its structure or
-//! enumeration, and names the protocol that brought it. There are three kinds, by what an older reader makes of it:
+//! # Changing a message
+//! Never remove, reorder or retype a released field. Append new fields and variants, and annotate them with
+//! the protocol that introduced them. There are three annotations, depending on how an older reader is
+//! affected:
 //!
 //! ```
 //! use serde::{Deserialize, Serialize};
@@ -25,11 +30,10 @@
 //! #[derive(Debug, PartialEq, Serialize, Deserialize)]
 //! struct Put {
 //!     value: String,
-//!     // Nice to know: who does not know the field does without it, and reads the default from older senders.
+//!     // Informational: omitted for older readers, and the default if the sender is older.
 //!     #[serde(with = "InfoSince::<2>")]
 //!     sent_by: Option<String>,
-//!     // To be heeded: who would pass over it would do something else than what was asked. It goes to an older reader only if it is
-//!     // the default.
+//!     // Changes the meaning of the request: encoding for an older reader fails unless it is the default.
 //!     #[serde(with = "DemandSince::<2>")]
 //!     only_if_absent: bool,
 //! }
@@ -37,24 +41,25 @@
 //! #[derive(Debug, PartialEq, Serialize, Deserialize)]
 //! enum Request {
 //!     Put(Put),
-//!     // A whole new message: never goes to an older reader.
+//!     // A new message: never sent to an older reader.
 //!     Count(#[serde(with = "MessageSince::<2>")] ()),
 //! }
 //!
 //! let old = Protocol::FIRST;
 //! let put = Put { value: "milk".into(), sent_by: Some("till-7".into()), only_if_absent: false };
-//! let told = encode_for(old, &put).unwrap();
-//! assert_eq!(decode_from::<Put>(old, "put", &told), Ok(Put { sent_by: None, ..put }));
+//! let bytes = encode_for(old, &put).unwrap();
+//! assert_eq!(decode_from::<Put>(old, "put", &bytes), Ok(Put { sent_by: None, ..put }));
 //!
 //! let put = Put { value: "milk".into(), sent_by: None, only_if_absent: true };
 //! assert!(encode_for(old, &put).is_err());
 //! assert!(encode_for(old, &Request::Count(())).is_err());
 //! ```
 //!
-//! A newer protocol may also say the same in fewer bytes: such a field asks [`Protocol::spoken`] which form to take.
+//! A newer protocol may also encode a field more compactly. Such a field selects its format with
+//! [`Protocol::spoken`].
 //!
-//! The number is that of [`Protocol::NEWEST`] if that was not released yet; if it was, it is raised by one with the first change.
-//! `dynamo-core/tests/formats` holds every form that was released, and says what to do when it fails.
+//! Annotate with the number of [`Protocol::NEWEST`], after incrementing it if that version has been released.
+//! `dynamo-core/tests/formats` records every released format, and explains what to do when it fails.
 
 use std::cell::Cell;
 
@@ -64,44 +69,44 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{NotAMessage, SCRATCH, SCRATCH_BYTES_MAX};
 
-/// Which messages and rows there are, and what they look like. Every newer one can say all that older ones can.
+/// A version of the wire and storage formats. Each version can represent everything that older ones can.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Protocol(u16);
 
 impl Protocol {
-    /// That of the first release.
+    /// The protocol of the first release.
     pub const FIRST: Self = Self(1);
 
-    /// The newest that this program speaks.
+    /// The newest supported protocol.
     pub const NEWEST: Self = Self(4);
 
-    /// All that this program speaks, the newest first.
+    /// All supported protocols, newest first.
     pub fn all() -> impl Iterator<Item = Self> {
         (Self::FIRST.0..=Self::NEWEST.0).rev().map(Self)
     }
 
-    /// The one of that number, if this program speaks it.
+    /// The protocol with this number, if it is supported.
     pub fn known(number: u16) -> Option<Self> {
         Self::all().find(|protocol| protocol.0 == number)
     }
 
-    /// The one of that number, which may be one that this program does not speak.
+    /// The protocol with this number, whether or not it is supported.
     pub fn numbered(number: u16) -> Self {
         Self(number)
     }
 
-    /// That of the message which this thread encodes or decodes at this moment.
+    /// The protocol of the message that this thread is encoding or decoding.
     pub fn spoken() -> Self {
         SPOKEN.get()
     }
 
-    /// Its number.
+    /// The version number.
     pub fn number(self) -> u16 {
         self.0
     }
 }
 
-/// Who does not say what it speaks is of the first release.
+/// A peer that reports no protocol runs the first release.
 impl Default for Protocol {
     fn default() -> Self {
         Self::FIRST
@@ -114,26 +119,27 @@ impl std::fmt::Display for Protocol {
     }
 }
 
-/// A message that the protocol in use has no words for: the other end, or the cluster, is older than what is asked of it.
+/// A message needs a newer protocol than the peer or the cluster supports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
     "the peer's release is too old: it supports protocol {spoken}, and this request needs protocol {needs}"
 )]
 pub struct TooOld {
-    /// The protocol that it takes.
+    /// The protocol that the message requires.
     pub needs: Protocol,
-    /// The one that is spoken.
+    /// The protocol in use.
     pub spoken: Protocol,
 }
 
 thread_local! {
-    /// The protocol of the message that this thread encodes or decodes at this moment. Serde hands no context to a field.
+    /// The protocol of the message being encoded or decoded. It is thread-local because serde passes no
+    /// context to fields.
     static SPOKEN: Cell<Protocol> = const { Cell::new(Protocol::NEWEST) };
-    /// The newest protocol that the last message needed, as far as it was encoded.
+    /// The highest protocol that the fields of the last message required, up to where encoding stopped.
     static NEEDED: Cell<Protocol> = const { Cell::new(Protocol::NEWEST) };
 }
 
-/// Puts the protocol back that was spoken before, also if a field panics.
+/// Restores the previous protocol on drop, even after a panic.
 struct Before(Protocol);
 
 impl Drop for Before {
@@ -146,7 +152,8 @@ fn speak(protocol: Protocol) -> Before {
     Before(SPOKEN.replace(protocol))
 }
 
-/// Does something as if this protocol were spoken, for those who read types with a serializer of their own.
+/// Runs `act` with `protocol` as this thread's current protocol, for use with a custom serializer or
+/// deserializer.
 pub fn speaking<R>(protocol: Protocol, act: impl FnOnce() -> R) -> R {
     let _before = speak(protocol);
     act()
@@ -156,10 +163,10 @@ fn is_spoken(since: u16) -> bool {
     SPOKEN.get().0 >= since
 }
 
-/// A message as bytes for a reader who speaks this protocol.
+/// Encodes a message in the given protocol.
 ///
 /// # Panics
-/// Never: every message type of ours has a known length when it is encoded, which is all that postcard asks.
+/// Never for this project's messages: postcard only requires that sequences have a known length.
 pub fn encode_for<T: Serialize>(protocol: Protocol, message: &T) -> Result<Bytes, TooOld> {
     let mut scratch = SCRATCH.take();
     scratch.clear();
@@ -172,10 +179,10 @@ pub fn encode_for<T: Serialize>(protocol: Protocol, message: &T) -> Result<Bytes
     Ok(bytes)
 }
 
-/// The same, appended to what is there. After an error, a part of the message may be.
+/// Like [`encode_for`], but appends to `bytes`. An error may leave a partial message there.
 ///
 /// # Panics
-/// Never, for the same reason.
+/// As for [`encode_for`].
 pub fn encode_onto<T: Serialize>(protocol: Protocol, message: &T, bytes: &mut Vec<u8>) -> Result<(), TooOld> {
     let _before = speak(protocol);
     NEEDED.set(Protocol::FIRST);
@@ -186,13 +193,15 @@ pub fn encode_onto<T: Serialize>(protocol: Protocol, message: &T, bytes: &mut Ve
     })
 }
 
-/// The same in the oldest protocol that can say it, for what is stored or hashed. Where nothing new is said, the bytes stay the same for
-/// ever. Only [`DemandSince`] and [`MessageSince`] may stand in such a type: what [`InfoSince`] marks would be lost.
+/// Encodes a value in the oldest protocol that can represent it, for storage or hashing. The bytes never
+/// change unless the value uses a new feature.
+///
+/// The type may use [`DemandSince`] and [`MessageSince`], but not [`InfoSince`], whose fields would be lost.
 ///
 /// # Panics
-/// Never: the newest protocol can say everything.
+/// Never: the newest protocol can represent every value.
 pub fn encode_oldest<T: Serialize>(what: &T) -> (Protocol, Bytes) {
-    // The newest first: an older one may fail at the very end of something large.
+    // Try the newest first, because an older one may fail only at the end of a large value.
     let newest = encode_for(Protocol::NEWEST, what).expect("the newest protocol can say everything");
     if NEEDED.get() == Protocol::NEWEST {
         return (Protocol::NEWEST, newest);
@@ -206,19 +215,19 @@ pub fn encode_oldest<T: Serialize>(what: &T) -> (Protocol, Bytes) {
     }
 }
 
-/// Something that is kept or compared without a word of its protocol, always in the first one: records, contexts, samples, notes in an index.
-/// They cannot grow; what they lack needs a place beside them, or a row of a new form.
+/// Encodes an unversioned value, always in the first protocol: records, contexts, samples and index entries.
+/// These types cannot gain fields, so an extension needs a separate field or a new row format.
 ///
 /// # Panics
-/// Never: `dynamo-core/tests/formats` holds these types to the first protocol.
+/// Never: `dynamo-core/tests/formats` checks that these types need only the first protocol.
 pub fn encode_plain<T: Serialize>(what: &T) -> Bytes {
     encode_for(Protocol::FIRST, what).expect("what is kept plainly says nothing new")
 }
 
-/// Lends what [`encode_plain`] would make.
+/// Like [`encode_plain`], but passes the bytes to `read` from a reused buffer.
 ///
 /// # Panics
-/// Never, for the same reason.
+/// As for [`encode_plain`].
 pub fn with_plain<T: Serialize, R>(what: &T, read: impl FnOnce(&[u8]) -> R) -> R {
     let mut scratch = SCRATCH.take();
     scratch.clear();
@@ -230,12 +239,12 @@ pub fn with_plain<T: Serialize, R>(what: &T, read: impl FnOnce(&[u8]) -> R) -> R
     result
 }
 
-/// What [`encode_plain`] made bytes of.
+/// Decodes the output of [`encode_plain`].
 pub fn decode_plain<T: DeserializeOwned>(what: &'static str, bytes: &[u8]) -> Result<T, NotAMessage> {
     decode_from(Protocol::FIRST, what, bytes)
 }
 
-/// The message that the bytes of a writer are who speaks this protocol, to the last byte.
+/// Decodes a message in the given protocol. Trailing bytes are an error. `what` names the message in errors.
 pub fn decode_from<T: DeserializeOwned>(
     protocol: Protocol,
     what: &'static str,
@@ -247,7 +256,7 @@ pub fn decode_from<T: DeserializeOwned>(
     }
 }
 
-/// The message that the bytes begin with, and what follows it.
+/// Decodes the message at the start of `bytes`, and returns it with the remainder.
 pub fn decode_first<'bytes, T: DeserializeOwned>(
     protocol: Protocol,
     what: &'static str,
@@ -258,13 +267,13 @@ pub fn decode_first<'bytes, T: DeserializeOwned>(
         .map_err(|error| NotAMessage::Malformed { what, reason: error.to_string() })
 }
 
-/// Notes that a protocol is needed; an error of the serializer if it is not spoken.
+/// Records that the message requires protocol `since`, and fails if the current protocol is older.
 fn need<E: serde::ser::Error>(since: u16) -> Result<(), E> {
     NEEDED.set(NEEDED.get().max(Protocol(since)));
     if is_spoken(since) { Ok(()) } else { Err(E::custom(format_args!("needs protocol {since}"))) }
 }
 
-/// A field that is nice to know: older readers do without it.
+/// Marks an informational field, which is omitted for readers older than protocol `SINCE`.
 #[derive(Debug)]
 pub struct InfoSince<const SINCE: u16>;
 
@@ -282,7 +291,8 @@ impl<const SINCE: u16> InfoSince<SINCE> {
     }
 }
 
-/// A field that is to be heeded: to older readers goes only what is the default.
+/// Marks a field that readers must honour. Before protocol `SINCE`, encoding fails unless it has its default
+/// value.
 #[derive(Debug)]
 pub struct DemandSince<const SINCE: u16>;
 
@@ -306,7 +316,7 @@ impl<const SINCE: u16> DemandSince<SINCE> {
     }
 }
 
-/// The protocol that everybody has to speak who reads the rest: nobody is told of one that he does not speak.
+/// Marks a field that holds the minimum protocol of the enclosing value. Encoding for an older reader fails.
 #[derive(Debug)]
 pub struct Required;
 
@@ -325,7 +335,7 @@ impl Required {
     }
 }
 
-/// What a new variant holds: it never goes to older readers.
+/// Marks the payload of a new variant, which cannot be encoded before protocol `SINCE`.
 #[derive(Debug)]
 pub struct MessageSince<const SINCE: u16>;
 
@@ -385,7 +395,7 @@ mod tests {
             let refused = encode_for(Protocol::FIRST, &said).unwrap_err();
             assert_eq!(refused, TooOld { needs: Protocol(2), spoken: Protocol::FIRST });
         }
-        // And the next message is encoded as if nothing had been.
+        // A failure does not affect the next message.
         assert_eq!(encode_for(Protocol::FIRST, &7_u8).unwrap(), [7][..]);
         assert!(decode_from::<Said>(Protocol::FIRST, "notes", &[1, 1]).is_err());
     }
@@ -414,7 +424,7 @@ mod tests {
 
     #[test]
     fn whoever_writes_json_writes_every_field() {
-        // Serializers that know no protocol see the newest form.
+        // Serializers that are unaware of protocols get the newest format.
         assert_eq!(super::super::encode(&note(Some("till"), true)).len(), 9 + 6 + 1);
     }
 }

@@ -1,5 +1,4 @@
-//! Repair as operators see it: replicas that are compared, records that are read back, what was set aside, and what holds up
-//! the reaping of deleted keys.
+//! The operator's view of anti-entropy repair, verification, quarantine and tombstone collection.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,151 +7,154 @@ use crate::key::{Key, Value};
 use crate::token::PartitionId;
 use crate::wire::types::{Collection, DataType};
 
-/// What a node is to compare with the other owners, or to read back. Everything, unless something is given.
+/// The scope of a repair or verification. The default covers everything.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Scope {
-    /// Only rows of this bucket are taken in.
+    /// Only fetch rows of this bucket.
     pub bucket: Option<BucketId>,
     /// Only this partition.
     pub partition: Option<PartitionId>,
-    /// Only comparisons with this node.
+    /// Only repair with this peer.
     pub peer: Option<NodeId>,
 }
 
-/// What a task does.
+/// The kind of a [`Task`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum TaskKind {
-    /// Compares partitions with their other owners.
+    /// Runs anti-entropy with the other owners.
     Repair,
-    /// Reads everything back.
+    /// Reads all stored records to detect corruption.
     Verify,
 }
 
-/// Where a task of one node stands. It lives in the node's memory: a restart ends it, and compares everything anyway.
+/// The progress of a repair or verification on one node. It is not persisted: a restart ends it, and repairs
+/// all partitions anyway.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Task {
-    /// What it does.
+    /// The kind of task.
     pub kind: TaskKind,
-    /// What it covers.
+    /// The data that the task covers.
     pub scope: Scope,
-    /// When it was begun, in milliseconds since 1970, by the node's clock.
+    /// The start time by the node's clock, in Unix milliseconds.
     pub started_ms: u64,
-    /// When it ended; `None`: it is under way.
+    /// The end time. `None` while the task is running.
     pub ended_ms: Option<u64>,
-    /// Pairs of partition and peer to compare; partitions to read back.
+    /// The units of work: (partition, peer) pairs for a repair, and partitions for a verification.
     pub total: u32,
-    /// How many of them are done.
+    /// The completed units.
     pub done: u32,
-    /// Repair: records that this node lacked and took in. Verify: records read.
+    /// Missing records fetched by a repair, or records read by a verification.
     pub records: u64,
-    /// Bytes of their values.
+    /// The size of their values, in bytes.
     pub bytes: u64,
-    /// Verify: damaged records found.
+    /// Corrupt records that a verification found.
     pub damaged: u64,
-    /// Verify: of those, refilled from the other owners.
+    /// Corrupt records that were restored from other owners.
     pub refilled: u64,
-    /// Verify: Merkle leaves that were not the sum of their rows, and were set right.
+    /// Merkle leaves that a verification corrected because they did not match their rows.
     pub leaves_mended: u64,
-    /// Why it does not get on, where that is known.
+    /// The reason why the task is stalled, if known.
     pub stalled: Option<String>,
 }
 
-/// What a node says of its repairs.
+/// A node's repair status.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct RepairStatus {
     /// The last task of each kind, the newest first.
     pub tasks: Vec<Task>,
-    /// How often partitions are compared on a schedule, in milliseconds.
+    /// The interval of scheduled anti-entropy, in milliseconds.
     pub interval_ms: u64,
-    /// For each peer: how the last comparison on a schedule with it went.
+    /// The last scheduled anti-entropy round with each peer.
     pub rounds: Vec<Round>,
-    /// The comparisons that are under way, the oldest first.
+    /// Running anti-entropy exchanges, oldest first.
     pub comparisons: Vec<Comparison>,
-    /// What is reaped, and what holds it up.
+    /// The backlog and blockers of tombstone collection.
     pub reaping: Reaping,
-    /// Records that were set aside, because only this node's returned store had them.
+    /// The number of records in quarantine because only this node's outdated store had them.
     pub quarantined: u64,
 }
 
-/// A comparison of this node's partitions with another owner's that is under way (Dynamo §4.7).
+/// A running anti-entropy exchange with another owner (Dynamo §4.7).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Comparison {
-    /// With whom.
+    /// The peer.
     pub peer: NodeId,
-    /// What for.
+    /// The reason for the exchange.
     pub purpose: ComparisonPurpose,
     /// How many partitions are left to compare.
     pub partitions: u32,
-    /// For how long it has been under way, in milliseconds.
+    /// The time since the exchange started, in milliseconds.
     pub age_ms: u64,
 }
 
-/// What a comparison is for.
+/// The reason for an anti-entropy exchange.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ComparisonPurpose {
-    /// The node has started, and finds out what it missed.
+    /// The node is catching up after a start.
     CatchUp,
-    /// It is a new owner.
+    /// The node is a new owner, and is fetching its data.
     Fill,
-    /// The other has an old copy that is to go.
+    /// The peer has an old copy that is about to be deleted.
     Verify,
-    /// It was time, or the other came back.
+    /// The repair interval has elapsed, or the peer has returned.
     Scheduled,
-    /// The other has found a difference.
+    /// The peer has found a difference.
     Invited,
-    /// An administrator wants it.
+    /// An administrator requested a repair.
     Demanded,
 }
 
-/// The last comparison on a schedule of everything that is shared with one peer.
+/// The last scheduled anti-entropy round over all partitions shared with one peer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Round {
-    /// With whom.
+    /// The peer.
     pub peer: NodeId,
     /// How many partitions are shared.
     pub partitions: u32,
-    /// How long ago the last whole round ended, in milliseconds; `None`: none has yet.
+    /// The time since the last complete round ended, in milliseconds. `None` before the first.
     pub ended_ms_ago: Option<u64>,
-    /// How many partitions differed in it.
+    /// The number of partitions that differed.
     pub differed: u32,
-    /// How many records were taken in during it.
+    /// The number of records fetched.
     pub records: u64,
 }
 
-/// The reaping of deleted keys and of dead clock entries (rule P9), as the node sees it that leads it for its partitions.
+/// The status of purging tombstones and obsolete clock entries (rule P9), in the partitions for which this
+/// node leads it.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Reaping {
-    /// Rows here that could be reaped or trimmed, of partitions that this node leads.
+    /// The number of rows that are eligible for purging or trimming.
     pub waiting: u64,
-    /// For how long the oldest of them has been seen dead, in milliseconds; zero: nothing waits.
+    /// How long the oldest of them has been eligible, in milliseconds. Zero if there are none.
     pub waiting_ms: u64,
-    /// Who holds it up, and why; empty: nobody.
+    /// The blockers, if any.
     pub held_up: Vec<HeldUp>,
 }
 
-/// A member that holds reaping up.
+/// A blocker of tombstone collection.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HeldUp {
-    /// Who; `None`: it is not one member's.
+    /// The member responsible, if there is a single one.
     pub node: Option<NodeId>,
-    /// Why, in words.
+    /// A description of the cause.
     pub reason: String,
 }
 
-/// A record that was set aside: nobody else has it, and it may have been deleted while this node's store was away.
+/// A quarantined record. No other replica has it, so it may have been deleted while this node's store was
+/// offline.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Quarantined {
-    /// Its bucket.
+    /// The bucket.
     pub bucket: BucketId,
-    /// Its key.
+    /// The key.
     pub key: Key,
-    /// When it was set aside, in milliseconds since 1970, by the node's clock.
+    /// When it was quarantined by the node's clock, in Unix milliseconds.
     pub at_ms: u64,
-    /// Its values. Empty: it was damaged, and could not be read.
+    /// The record's values. Empty if it is corrupt and unreadable.
     pub values: Vec<QuarantinedValue>,
-    /// How many bytes the record had.
+    /// The record's size in bytes.
     pub bytes: u64,
 }
 
@@ -177,22 +179,22 @@ impl QuarantinedValue {
     }
 }
 
-/// One value of a record that was set aside.
+/// One value of a quarantined record.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct QuarantinedValue {
-    /// The bytes, or `None`: a deletion.
+    /// The value, or `None` for a tombstone.
     pub value: Option<Value>,
-    /// When it was written, in milliseconds since 1970.
+    /// When it was written, in Unix milliseconds.
     pub wall_ms: u64,
-    /// When it hides, in milliseconds since 1970; `None`: never.
+    /// The expiry time in Unix milliseconds, if any.
     pub expires_ms: Option<u64>,
 }
 
-/// A page of what was set aside.
+/// A page of quarantined records.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct QuarantinePage {
-    /// In the order of the ring.
+    /// The records, in token order.
     pub records: Vec<Quarantined>,
-    /// Hand it back for the next page; `None`: this was the last.
+    /// Pass this as `after` to get the next page. `None` on the last page.
     pub next: Option<(BucketId, Key)>,
 }

@@ -31,7 +31,7 @@ impl ReplicationReport {
     }
 }
 
-/// A replication factor that waits to be committed.
+/// A replication factor that is staged but not committed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct StagedReplicas {
@@ -39,14 +39,14 @@ pub struct StagedReplicas {
     pub number: u64,
     /// The new N.
     pub replicas: u8,
-    /// Who staged it.
+    /// The administrator who staged it.
     pub author: Author,
-    /// When, in milliseconds since 1970.
+    /// When it was staged, in Unix milliseconds.
     pub staged_ms: u64,
 }
 
 impl StagedReplicas {
-    /// A staged change.
+    /// Creates a staged change.
     pub fn new(number: u64, replicas: u8, author: Author, staged_ms: u64) -> Self {
         Self { number, replicas, author, staged_ms }
     }
@@ -63,7 +63,7 @@ pub struct ReplicasChange {
 }
 
 impl ReplicasChange {
-    /// A change.
+    /// Creates a change from one replication factor to another.
     pub fn new(from: u8, to: u8) -> Self {
         Self { from, to }
     }
@@ -80,7 +80,7 @@ pub struct PlanQuery {
 }
 
 impl PlanQuery {
-    /// A query.
+    /// Creates a query.
     pub fn new(changes: Vec<Change>, replicas: Option<u8>) -> Self {
         Self { changes, replicas }
     }

@@ -20,22 +20,23 @@ use crate::wire::trace::{Trace, Traced};
 use crate::wire::update::{Update, Updated};
 pub use batch::{BATCH_ITEMS_MAX, BatchItem, BatchOutcome};
 
-/// A request of a client.
+/// A client request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Request {
-    /// The same at every retry (rule P3).
+    /// The request id, which retries reuse (rule P3).
     pub id: RequestId,
-    /// The client's wall clock at the first attempt, in milliseconds since 1970 (rule P5).
+    /// The client's wall clock at the first attempt, in Unix milliseconds (rule P5).
     pub sent_ms: u64,
-    /// How long the client still waits, in milliseconds.
+    /// The client's remaining timeout, in milliseconds.
     pub timeout_ms: u32,
     /// The operation.
     pub verb: Verb,
-    /// Earlier puts that were sent to this node alone, once, and have succeeded ([`SentOnce`](crate::sent_once::SentOnce)).
+    /// Earlier puts that succeeded on this node at their only attempt
+    /// ([`SentOnce`](crate::sent_once::SentOnce)).
     #[serde(with = "InfoSince::<2>")]
     pub sent_once: Vec<RequestId>,
-    /// Older nodes serve the request without them.
+    /// Request modifiers. Nodes before protocol 3 serve the request without them.
     #[serde(with = "InfoSince::<3>")]
     pub options: Options,
 }
@@ -77,11 +78,11 @@ pub enum Stamping {
     /// The sender does not handle [`Answer::Outranked`], so the coordinator decides.
     #[default]
     Coordinator,
-    /// First round: at this time, in microseconds since 1970. The answer may be [`Answer::Outranked`].
+    /// First round: at this time, in Unix microseconds. The answer may be [`Answer::Outranked`].
     At(u64),
     /// Second and last round: above this stamp.
     Above(Rank),
-    /// An existing version is written again. It replaces what its context saw, and nothing newer.
+    /// Rewrites an existing version. It replaces the versions that its context covers, and nothing newer.
     Backdated(Origin),
 }
 
@@ -93,14 +94,14 @@ pub struct Rank(pub u64, pub u32);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Origin {
-    /// In milliseconds since 1970.
+    /// The original write time, in Unix milliseconds.
     pub wall_ms: u64,
     /// The conflict policy to write it under.
     pub policy: ConflictPolicy,
 }
 
 impl Origin {
-    /// A version of this time and policy.
+    /// Creates an origin.
     pub fn new(wall_ms: u64, policy: ConflictPolicy) -> Self {
         Self { wall_ms, policy }
     }
@@ -141,7 +142,7 @@ pub enum Verb {
     Inspect(#[serde(with = "MessageSince::<3>")] Get),
 }
 
-/// The answer to a [`Request`].
+/// The response to a [`Request`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Response {
@@ -151,13 +152,13 @@ pub struct Response {
     pub is_draining: bool,
     /// The outcome.
     pub result: Result<Answer, Failure>,
-    /// The node is overloaded, and asks for a pause of so many milliseconds.
+    /// If the node is overloaded, the delay before a retry, in milliseconds.
     #[serde(with = "InfoSince::<2>")]
     pub retry_after_ms: Option<u64>,
-    /// The cluster's time as the node estimates it, in milliseconds since 1970.
+    /// The cluster's time as the node estimates it, in Unix milliseconds.
     #[serde(with = "InfoSince::<3>")]
     pub wall_ms: Option<u64>,
-    /// What the coordinator waited for. It travels between nodes only.
+    /// The coordinator's latency breakdown. Sent only between nodes.
     #[serde(with = "InfoSince::<3>")]
     pub timing: Option<super::slowlog::Timing>,
     /// The round-trip time from the node to its farthest peer in milliseconds, or 0 if that is below [`FAR_RTT_US`].
@@ -187,33 +188,33 @@ impl Response {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Answer {
-    /// To [`Verb::Get`].
+    /// The response to [`Verb::Get`].
     Got(Got),
-    /// To [`Verb::Put`].
+    /// The response to [`Verb::Put`].
     Written(Written),
-    /// To [`Verb::Keys`].
+    /// The response to [`Verb::Keys`].
     Keys(KeysPage),
-    /// To [`Verb::Map`]: the newer map, or `None` if the client's is the newest.
+    /// The response to [`Verb::Map`]: the newer map, or `None` if the client's is the newest.
     Map(Option<Arc<ClusterMap>>),
-    /// To [`Verb::Trace`].
+    /// The response to [`Verb::Trace`].
     Traced(Box<Trace>),
-    /// To [`Verb::Listing`].
+    /// The response to [`Verb::Listing`].
     Listed(#[serde(with = "MessageSince::<2>")] Listed),
-    /// To a put with [`Stamping::At`]: a replica holds this higher stamp. Repeat the request with [`Stamping::Above`]. If that fails,
-    /// the outcome is unknown.
+    /// The response to a put with [`Stamping::At`]: a replica holds this higher stamp. Repeat the request
+    /// with [`Stamping::Above`]. If that fails, the outcome is unknown.
     Outranked(#[serde(with = "MessageSince::<3>")] Rank),
-    /// To [`Verb::Scan`].
+    /// The response to [`Verb::Scan`].
     Scanned(#[serde(with = "MessageSince::<3>")] ScanPage),
-    /// To [`Verb::Records`].
+    /// The response to [`Verb::Records`].
     Records(#[serde(with = "MessageSince::<3>")] RecordPage),
-    /// To [`Verb::Digests`].
+    /// The response to [`Verb::Digests`].
     Digests(#[serde(with = "MessageSince::<3>")] DigestPage),
-    /// To [`Verb::Batch`], in the order of its items.
+    /// The response to [`Verb::Batch`], in the order of its items.
     Batch(#[serde(with = "MessageSince::<3>")] Vec<BatchOutcome>),
-    /// To [`Verb::Update`].
+    /// The response to [`Verb::Update`].
     Updated(#[serde(with = "MessageSince::<3>")] Updated),
-    /// To [`Verb::TraceUpdate`].
+    /// The response to [`Verb::TraceUpdate`].
     UpdateTraced(#[serde(with = "MessageSince::<3>")] Box<UpdateTrace>),
-    /// To [`Verb::Inspect`].
+    /// The response to [`Verb::Inspect`].
     Inspected(#[serde(with = "MessageSince::<3>")] Box<Inspection>),
 }

@@ -19,9 +19,9 @@ pub struct Scan {
     pub last: Token,
     /// A key shortly before the range, if one is known. It only saves time: nodes before protocol 3 can seek to a key, not to a token.
     pub seek: Option<Key>,
-    /// The most keys in a page, up to [`KEYS_PAGE_MAX`].
+    /// The page size, up to [`KEYS_PAGE_MAX`].
     pub limit: u32,
-    /// How many owners of each partition must answer; `None`: the bucket's R, then the cluster's.
+    /// The read quorum for each partition. Defaults to the bucket's R, then the cluster's.
     pub r: Option<u8>,
 }
 
@@ -81,9 +81,9 @@ pub struct RecordScan {
     pub first: Token,
     /// The last token of the range, included.
     pub last: Token,
-    /// The most records in a page, up to [`KEYS_PAGE_MAX`]. The node also bounds a page in bytes.
+    /// The page size, up to [`KEYS_PAGE_MAX`]. The node also limits a page's size in bytes.
     pub limit: u32,
-    /// How many owners of each partition must answer; `None`: the highest R of the buckets.
+    /// The read quorum for each partition. Defaults to the highest R of the buckets.
     pub r: Option<u8>,
     /// Whether at least a majority must answer, whatever R is. Unlike a number, this stays true when the replication factor changes.
     pub majority: bool,
@@ -123,7 +123,7 @@ pub struct ScannedRecord {
 }
 
 impl ScannedRecord {
-    /// A record of these parts.
+    /// Creates a record.
     pub fn new(bucket: BucketId, key: Key, got: Option<Got>) -> Self {
         Self { bucket, key, got }
     }
@@ -154,12 +154,13 @@ pub struct Digest {
     pub partition: PartitionId,
     /// Its Merkle root, over all buckets. Expiry does not change it.
     pub root: u128,
-    /// Its highest reap epoch. A root returns to an earlier value when a new key is deleted and purged, but this does not.
+    /// The partition's highest purge epoch. Unlike the root, it does not revert when a new key is deleted and
+    /// purged.
     pub reap_epoch: u64,
 }
 
 impl Digest {
-    /// A digest of these parts.
+    /// Creates a digest.
     pub fn new(partition: PartitionId, root: u128, reap_epoch: u64) -> Self {
         Self { partition, root, reap_epoch }
     }

@@ -24,17 +24,17 @@ pub struct Timing {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct SlowRequest {
-    /// Ascends on each node, also across restarts.
+    /// An id that increases on each node, even across restarts.
     pub id: u64,
-    /// When it ended, in milliseconds since 1970.
+    /// When it ended, in Unix milliseconds.
     pub at_ms: u64,
     /// The name of the node that logged it.
     pub node: String,
-    /// Who sent it.
+    /// The client that sent the request.
     pub client: ClientId,
     /// `get`, `put`, `delete`, `update`, `scan` or `script`.
     pub operation: String,
-    /// Its bucket.
+    /// The request's bucket.
     pub bucket: Option<Name>,
     /// The first 128 bytes of its key. `None` for a scan, and for roles that cannot read data.
     pub key: Option<Bytes>,
@@ -42,7 +42,7 @@ pub struct SlowRequest {
     pub key_bytes: u32,
     /// The size of the values read or written.
     pub value_bytes: u64,
-    /// The sum of the next three.
+    /// The sum of `queue_us`, `disk_us` and `network_us`.
     pub total_us: u64,
     /// Waiting in this node's queues, and between retries.
     pub queue_us: u64,
@@ -64,11 +64,11 @@ pub struct SlowRequest {
 pub struct SlowLogQuery {
     /// Only entries with a higher id: the [`SlowLogPage::cursor`] of the same node.
     pub after: u64,
-    /// Only entries from this time on, in milliseconds since 1970.
+    /// Only entries from this time on, in Unix milliseconds.
     pub from_ms: u64,
     /// Only entries before this time.
     pub to_ms: Option<u64>,
-    /// At most so many, the newest.
+    /// Only the newest entries, up to this count.
     pub limit: Option<u32>,
 }
 
@@ -76,7 +76,7 @@ pub struct SlowLogQuery {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct SlowLogPage {
-    /// Oldest first. Of a burst, only the slowest are kept.
+    /// Oldest first. In a burst, only the slowest requests are kept.
     pub entries: Vec<SlowRequest>,
     /// The highest id so far.
     pub cursor: u64,

@@ -1,22 +1,21 @@
-//! Telemetry: what a node measured and saw, second by second, and how an onlooker follows it.
+//! Per-second node metrics, and the protocol for fetching them.
 //!
-//! A node keeps a [`Sample`] for each of the last 900 seconds, and one for each of the last 2,160 tens of seconds. They
-//! are handed out in pages: an onlooker asks for samples after a [`Cursor`], gets a [`Page`] that fits a frame, and asks
-//! again from [`Page::cursor`]; so it pages through history and then follows the node, once a second, with the same
-//! question. A question that finds nothing new costs the node a look at its newest number. That is why there is no
-//! subscription: a cursor survives a lost connection, and a node owes nothing to an onlooker that went away.
+//! A node keeps a [`Sample`] for each of the last 900 seconds, and for each of the last 2,160 ten-second
+//! intervals. An observer requests the samples after a [`Cursor`], receives a [`Page`] that fits in a frame,
+//! and continues from [`Page::cursor`]. The same request pages through the history and then polls once a
+//! second. There is no subscription: an empty poll costs one comparison, a cursor survives a lost connection,
+//! and the node keeps no state per observer.
 //!
-//! **Numbers and gaps.** A sample's number counts the seconds (or tens) of the node's monotonic clock since it started,
-//! beginning with one. A second in which the node did not run has no sample: its number is missing. It is a gap, and no
-//! zero. A second in which nothing was asked has a sample full of zeros. Numbers begin anew when the node does, which
-//! the [`Boot`] in every page and cursor says. While a machine is suspended its monotonic clock stands still: no number
-//! is missing then, but [`Sample::wall_ms`] jumps.
+//! **Sequence numbers and gaps.** Samples are numbered from 1 by the node's monotonic clock since startup. An
+//! interval in which the node did not run has no sample, which leaves a gap; an idle one has a sample of
+//! zeros. Numbers restart with the node, so every page and cursor has a [`Boot`]. The monotonic clock stops
+//! while a machine is suspended, so there is then no gap, but [`Sample::wall_ms`] jumps.
 //!
-//! **Precision.** Times of a second are told apart within 1 %. Samples of ten, and those of a second that would take very
-//! much room, are rounded: see [`Sample::coarsen`].
+//! **Precision.** Latencies in one-second samples are accurate to 1%. Ten-second samples and very large
+//! one-second samples are rounded: see [`Sample::coarsen`].
 //!
-//! **Forms.** A sample travels packed, as the bytes in which the node keeps it: it is encoded once, however often it is
-//! asked for, and an onlooker unpacks what it wants to see.
+//! **Encoding.** A sample is encoded once, and is stored and sent in that form. An observer decodes only the
+//! samples that it needs.
 
 mod histogram;
 mod sample;
@@ -35,7 +34,7 @@ pub use sample::{
     StateSample, StoredRange, range_of,
 };
 
-/// Longest page, in bytes of packed samples.
+/// Maximum total size of the encoded samples in a page, in bytes.
 pub const PAGE_BYTES_MAX: usize = 1024 * 1024 - 1024;
 
 /// How much time a sample covers.
@@ -57,7 +56,7 @@ impl Resolution {
         }
     }
 
-    /// How many samples are kept at most; fewer where they take more room than they may.
+    /// Maximum number of samples retained. Fewer are kept if they exceed the memory budget.
     pub fn kept(self) -> u64 {
         match self {
             Self::Second => 15 * 60,
@@ -66,107 +65,108 @@ impl Resolution {
     }
 }
 
-/// A place in the history of one start of a node: everything up to this number is known.
+/// A position in the telemetry history of one node incarnation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cursor {
-    /// Of which start the numbers are.
+    /// The incarnation that the sequence number belongs to.
     pub boot: Boot,
-    /// The last number that is known; zero: none.
+    /// The last sequence number received, or zero for none.
     pub sequence: u64,
 }
 
-/// From where on samples are wanted.
+/// The starting point of a telemetry request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Start {
-    /// From the oldest that is kept.
+    /// The oldest retained sample.
     Oldest,
-    /// The newest so many.
+    /// This many of the newest samples.
     Newest(u32),
-    /// What is newer than that. If the node has started anew since, everything.
+    /// The samples after a cursor, or all if the node has restarted since.
     After(Cursor),
-    /// What began at that time of the node's wall clock or later, in milliseconds since 1970.
+    /// The samples that start at or after this time on the node's clock, in Unix milliseconds.
     Time(u64),
 }
 
-/// Which samples are wanted.
+/// A telemetry request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Since {
-    /// How fine.
+    /// The sample resolution.
     pub resolution: Resolution,
-    /// From where on.
+    /// The first sample to return.
     pub start: Start,
 }
 
-/// A sample as it is kept and sent.
+/// An encoded sample, as it is stored and sent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Packed {
     /// [`Sample::sequence`].
     pub sequence: u64,
     /// [`Sample::wall_ms`].
     pub wall_ms: u64,
-    /// All of it, as [`encode_plain`] does: it is encoded once, whoever asks. What a newer protocol adds needs a field beside it.
+    /// The sample, encoded once for all readers with [`encode_plain`]. Data of newer protocols needs a
+    /// separate field.
     pub body: Bytes,
 }
 
 impl Packed {
-    /// A sample, encoded.
+    /// Encodes a sample.
     pub fn new(sample: &Sample) -> Self {
-        // What was encoded has room to grow, which thousands of samples would keep for nothing.
+        // Copy to drop the spare capacity, which would add up over thousands of samples.
         let body = Bytes::copy_from_slice(&encode_plain(sample));
         Self { sequence: sample.sequence, wall_ms: sample.wall_ms, body }
     }
 
-    /// The sample.
+    /// Decodes the sample.
     pub fn unpack(&self) -> Result<Sample, NotAMessage> {
         self.unpack_with()
     }
 
-    /// The sample, with something else made of [`Sample::peers`].
+    /// Decodes the sample, with a custom type for [`Sample::peers`].
     pub fn unpack_with<P: DeserializeOwned>(&self) -> Result<SampleWith<P>, NotAMessage> {
         decode_plain("telemetry sample", &self.body)
     }
 
-    /// How many bytes it takes in a page.
+    /// An upper bound on the sample's size in a page, in bytes.
     pub fn page_bytes(&self) -> usize {
-        // Two numbers and a length, none longer than ten bytes.
+        // Two integers and a length, each a varint of at most ten bytes.
         30 + self.body.len()
     }
 }
 
-/// Some samples, in order, and how to go on.
+/// A page of samples, with the position to continue from.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Page {
-    /// Whose.
+    /// The reporting node.
     pub node: NodeId,
-    /// Of which start of it.
+    /// The node's incarnation.
     pub boot: Boot,
-    /// How fine.
+    /// The sample resolution.
     pub resolution: Resolution,
-    /// The oldest number that is kept; zero: none.
+    /// The oldest retained sequence number, or zero for none.
     pub oldest: u64,
-    /// The newest number that is kept; zero: none.
+    /// The newest retained sequence number, or zero for none.
     pub newest: u64,
-    /// Up to which number this page answers.
+    /// The last sequence number that this page covers.
     pub reached: u64,
-    /// Whether more is there, which did not fit.
+    /// Whether more samples exist that did not fit.
     pub has_more: bool,
-    /// From the oldest to the newest; together at most [`PAGE_BYTES_MAX`].
+    /// The samples, oldest first. They total at most [`PAGE_BYTES_MAX`].
     pub samples: Vec<Packed>,
 }
 
 impl Page {
-    /// Where to go on.
+    /// The position at the end of this page.
     pub fn cursor(&self) -> Cursor {
         Cursor { boot: self.boot, sequence: self.reached }
     }
 
-    /// What to ask next.
+    /// The request for the next page.
     pub fn next(&self) -> Since {
         Since { resolution: self.resolution, start: Start::After(self.cursor()) }
     }
 
-    /// Every sample.
+    /// Decodes all samples.
     pub fn unpack(&self) -> Result<Vec<Sample>, NotAMessage> {
         self.samples.iter().map(Packed::unpack).collect()
     }

@@ -1,4 +1,4 @@
-//! Trace: what one request did, step by step, told by the node that coordinated it.
+//! Request traces: the steps of one request, as recorded by its coordinator.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,7 +7,7 @@ use crate::error::Failure;
 use crate::id::NodeId;
 use crate::level::Durability;
 
-/// A request that is to be traced. It is carried out as any other; its answer comes when nothing is left to tell.
+/// A request to trace. It executes normally, but the response is delayed until the trace is complete.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Traced {
     /// A read.
@@ -16,22 +16,22 @@ pub enum Traced {
     Put(Put),
 }
 
-/// What a traced request did.
+/// The trace of one request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Trace {
-    /// Who coordinated it.
+    /// The coordinating node.
     pub coordinator: NodeId,
     /// The owners of the key, in order.
     pub owners: Vec<NodeId>,
-    /// How many answers were wanted: R or W.
+    /// The required quorum, R or W.
     pub needed: u8,
-    /// What happened, in order.
+    /// The events, in order.
     pub events: Vec<TraceEvent>,
-    /// What the client would have been told.
+    /// The response that an untraced request would have had.
     pub result: Result<TracedAnswer, Failure>,
 }
 
-/// What a traced request brought.
+/// The result of a successful traced request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TracedAnswer {
     /// A read.
@@ -40,66 +40,66 @@ pub enum TracedAnswer {
     Written(Written),
 }
 
-/// One thing that happened.
+/// One event of a [`Trace`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TraceEvent {
     /// Microseconds since the coordinator began.
     pub at_us: u64,
-    /// Which node it concerns.
+    /// The node that the event concerns.
     pub node: NodeId,
-    /// What.
+    /// The kind of event, with its details.
     pub step: TraceStep,
 }
 
-/// What happened.
+/// The kind of a [`TraceEvent`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TraceStep {
-    /// It was asked for what it holds, or sent the record.
+    /// The node was sent a read or a write.
     Asked {
-        /// The absent owner that it stands in for, if it is none itself.
+        /// If the node is a fallback, the unavailable owner that it replaces.
         stands_in_for: Option<NodeId>,
     },
-    /// It answered a read.
+    /// The node responded to a read.
     Answered {
-        /// The clock of what it holds; empty: nothing.
+        /// The vector clock of its record. Empty if it has none.
         clock: Vec<ClockEntry>,
-        /// The siblings that it holds, by their dots.
+        /// The dots of its siblings.
         dots: Vec<ClockEntry>,
-        /// Whether it holds the same as the coordinator.
+        /// Whether its record equals the coordinator's.
         same: bool,
-        /// Whether the answer counts towards R.
+        /// Whether the response counts towards R.
         counts: bool,
-        /// Why it does not, or what kind of answer it is, in a few words.
+        /// A short remark on the kind of response, or on why it does not count.
         note: Option<String>,
     },
-    /// It minted the write.
+    /// The node created the new version.
     Minted {
-        /// The dot; `None`: the request was known already, and was not written twice.
+        /// The version's dot. `None` if the request was a duplicate, and was not applied again.
         dot: Option<ClockEntry>,
-        /// The clock of the record since.
+        /// The record's vector clock after the write.
         clock: Vec<ClockEntry>,
     },
-    /// It has stored the record.
+    /// The node stored the record.
     Stored {
-        /// The absent owner for whom it keeps it.
+        /// If the record is a hint, the owner that it is for.
         stands_in_for: Option<NodeId>,
-        /// What was reached.
+        /// The durability reached.
         durability: Durability,
         /// Whether it counts towards W.
         counts: bool,
     },
-    /// It refused, failed, or cannot be reached.
+    /// The node rejected the request, failed or was unreachable.
     Failed {
-        /// Why.
+        /// The cause.
         reason: String,
     },
-    /// The quorum stood: the client would have been answered here.
+    /// The quorum was reached. An untraced request would have returned here.
     Quorum {
-        /// How many counted.
+        /// The number of responses that counted.
         reached: u8,
     },
-    /// It held less than the others, and was sent what they hold.
+    /// The node was stale, and was sent a read repair.
     Repaired,
-    /// A hint was written for it.
+    /// A hint was stored for the node.
     Hinted,
 }

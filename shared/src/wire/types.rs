@@ -17,10 +17,10 @@ use crate::key::Value;
 /// Additions may grow a collection to this many members or fields. Merging is never limited.
 pub const COLLECTION_ENTRIES_MAX: u64 = 4_096;
 
-/// The same for [`Collection::bytes`]. A lower value limit of the bucket also applies.
+/// Additions may grow [`Collection::bytes`] to this size. A lower value limit of the bucket also applies.
 pub const COLLECTION_BYTES_MAX: u64 = 256 << 10;
 
-/// What a key holds.
+/// The type of a key's value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum DataType {
@@ -62,7 +62,7 @@ impl DataType {
         matches!(self, Self::Map | Self::Set)
     }
 
-    /// Its name in lower case.
+    /// The lowercase name.
     pub fn name(self) -> &'static str {
         match self {
             Self::String => "string",

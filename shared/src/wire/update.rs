@@ -20,7 +20,7 @@ use crate::wire::types::{Collection, DataType};
 pub use operation::{Expiry, Operation, SetCondition, TtlCondition};
 pub use output::{OperationError, Output};
 
-/// The most operations in one [`Update`].
+/// Maximum number of operations in one [`Update`].
 pub const OPERATIONS_MAX: usize = 128;
 
 /// Runs operations on one key atomically, if all preconditions hold. Never resend one whose outcome is unknown.
@@ -63,9 +63,9 @@ pub struct Convergent {
     pub r: Option<u8>,
     /// The replicas that have to store the result.
     pub w: Option<u8>,
-    /// Whether only owners count.
+    /// Whether quorums are strict, so that fallback nodes do not count.
     pub strict: Option<bool>,
-    /// What counts as stored.
+    /// The durability that a replica must reach before it acknowledges.
     pub durability: Option<Durability>,
 }
 
@@ -230,7 +230,7 @@ pub struct Updated {
     pub context: Option<Context>,
     /// What the key holds, if that was requested and no operation ran.
     pub contents: Option<Contents>,
-    /// The time from which TTLs counted, in milliseconds since 1970.
+    /// The time from which TTLs counted, in Unix milliseconds.
     pub now_ms: u64,
 }
 
@@ -256,9 +256,9 @@ pub enum Contents {
     /// No value.
     #[default]
     Absent,
-    /// One value or a counter, and when it expires, in milliseconds since 1970.
+    /// One value or a counter, and when it expires, in Unix milliseconds.
     Value(Value, Option<u64>),
-    /// So many siblings that differ.
+    /// This many siblings, with different values.
     Siblings(usize),
     /// A set or a map, and when it expires.
     Collection(Collection, Option<u64>),
@@ -273,7 +273,7 @@ impl Contents {
             return Self::Siblings(siblings.len());
         }
         if DataType::of_sibling(longest).is_some_and(DataType::is_collection) {
-            // What cannot be decoded must pass for neither a string nor a missing key.
+            // An undecodable collection must not be mistaken for a string or a missing key.
             return Collection::of(longest)
                 .map_or(Self::Siblings(1), |collection| Self::Collection(collection, longest.expires_ms));
         }
@@ -289,7 +289,7 @@ impl Contents {
         }
     }
 
-    /// When it expires, in milliseconds since 1970.
+    /// When it expires, in Unix milliseconds.
     pub fn expires_ms(&self) -> Option<u64> {
         match self {
             Self::Value(_, expires_ms) | Self::Collection(_, expires_ms) => *expires_ms,

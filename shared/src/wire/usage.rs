@@ -1,4 +1,4 @@
-//! What uses the space: keys and bytes per bucket, and the largest keys.
+//! Storage usage: keys and bytes per bucket, and the largest keys.
 
 use std::collections::BTreeMap;
 use std::ops::{AddAssign, SubAssign};
@@ -27,7 +27,7 @@ pub struct Usage {
 }
 
 impl Usage {
-    /// From its fields.
+    /// Creates a usage total.
     pub fn new(keys: u64, bytes: u64, expiring: u64) -> Self {
         Self { keys, bytes, expiring }
     }
@@ -67,18 +67,18 @@ pub struct UsageReport {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct BucketUsage {
-    /// Its id.
+    /// The bucket id.
     pub id: BucketId,
-    /// Its name.
+    /// The bucket name.
     pub name: Name,
-    /// What it holds.
+    /// The bucket's key count and size.
     pub usage: Usage,
     /// Its options, including the quota.
     pub options: BucketOptions,
 }
 
 impl BucketUsage {
-    /// From its fields.
+    /// Creates a bucket's entry.
     pub fn new(id: BucketId, name: Name, usage: Usage, options: BucketOptions) -> Self {
         Self { id, name, usage, options }
     }
@@ -136,7 +136,7 @@ pub struct LargestKeysPage {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct KeySize {
-    /// Its bucket.
+    /// The bucket.
     pub bucket: BucketId,
     /// The key.
     pub key: Key,
@@ -147,7 +147,7 @@ pub struct KeySize {
 }
 
 impl KeySize {
-    /// From its fields.
+    /// Creates a key's entry.
     pub fn new(bucket: BucketId, key: Key, bytes: u64, siblings: u64) -> Self {
         Self { bucket, key, bytes, siblings }
     }

@@ -1,34 +1,36 @@
-//! Vitals: what a node knows of its machine, of its recent past, and of members that have fallen silent.
+//! Diagnostic data: a node's host, its recent events, and its unresponsive peers.
 //!
-//! All moments are milliseconds since 1970, by the clock of the node that reports them.
+//! Times are in Unix milliseconds, by the clock of the reporting node.
 
 use serde::{Deserialize, Serialize};
 
 use crate::id::NodeId;
 use crate::wire::conflict::Conflict;
 
-/// The part of a status that findings need beyond the protocol's own state.
+/// The part of a node's status that exists only for diagnostics.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Vitals {
-    /// When it answered.
+    /// The time of the response.
     pub wall_ms: u64,
-    /// Its own machine.
+    /// The node's own host.
     pub machine: Machine,
-    /// Members that it has heard since it started, and that are not up now.
+    /// Peers that were seen since the node started, but are not up now.
     pub absentees: Vec<Absentee>,
-    /// What happened in the last hour, the oldest first.
+    /// The events of the last hour, oldest first.
     pub episodes: Vec<Episode>,
-    /// Its disk at a few moments of the last hour, the oldest first.
+    /// A few disk usage readings from the last hour, oldest first.
     pub disk: Vec<DiskReading>,
-    /// Its keys that are nearest to their limit of siblings.
+    /// The keys that are closest to their sibling limit.
     pub crowded: Vec<Conflict>,
-    /// How long a sync took on average in the last second that had any, in microseconds; zero if there was none lately.
+    /// The mean sync latency in the last second that had any syncs, in microseconds. Zero if there were none
+    /// recently.
     pub sync_us: u64,
-    /// Since when it has had its version of the declared state.
+    /// When the node adopted its current metadata version.
     pub adopted_ms: u64,
 }
 
-/// What a person needs to know at a node's machine. Members tell each other, so that it outlives the node.
+/// The host details that an operator needs to fix a node. Members exchange them, so that they remain
+/// available when the node is down.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Machine {
     /// The host name.
@@ -37,59 +39,59 @@ pub struct Machine {
     pub pid: u32,
     /// The systemd unit that runs it.
     pub unit: Option<String>,
-    /// The words of the command that starts it; empty if it runs inside another program.
+    /// The command line that starts the node. Empty if it is embedded in another program.
     pub start: Vec<String>,
-    /// Its data directory.
+    /// The path of the data directory.
     pub data_dir: String,
-    /// The file of its certificate.
+    /// The path of the certificate.
     pub certificate_file: String,
-    /// The file of its key.
+    /// The path of the private key.
     pub key_file: String,
-    /// The certificate that it shows.
+    /// The certificate in use.
     pub certificate: CertificateSummary,
-    /// It refuses writes when less than this is free.
+    /// The free space below which the node rejects writes, in bytes.
     pub disk_free_bytes_min: u64,
-    /// Whether less is free.
+    /// Whether free space is below that minimum.
     pub is_disk_full: bool,
-    /// Why it is being refilled, if it is.
+    /// The cause of the data loss, if the node is rebuilding.
     pub loss: Option<Loss>,
-    /// Why it ended, if it had the time to say so.
+    /// The reason why the node exited, if it was able to report one.
     pub last_words: Option<LastWords>,
 }
 
-/// What findings need of a certificate.
+/// The certificate fields that diagnostics use.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CertificateSummary {
-    /// Its serial number.
+    /// The serial number.
     pub serial: String,
-    /// The name of its authority.
+    /// The name of the issuing CA.
     pub issuer: String,
-    /// When it ends.
+    /// The expiry time.
     pub until_ms: u64,
 }
 
-/// Why a node ended.
+/// The reason why a node exited.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LastWords {
-    /// Somebody told it to.
+    /// It was shut down on request.
     Stopped,
     /// Its store failed, for this reason.
     Failed(String),
 }
 
-/// How a node came to lack data.
+/// The cause of a node's data loss.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Loss {
     /// Its data directory was empty.
     Empty,
     /// Its data directory was an older copy.
     OldCopy,
-    /// Files were damaged, or an earlier refill had not ended.
+    /// Files were corrupt, or an earlier rebuild was interrupted.
     Incomplete,
 }
 
 impl Loss {
-    /// The words that follow the node's name.
+    /// A description that follows the node's name in a sentence.
     pub fn words(self) -> &'static str {
         match self {
             Self::Empty => "restarted with an empty store",
@@ -102,18 +104,18 @@ impl Loss {
 /// A member that is not up.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Absentee {
-    /// Which.
+    /// The member.
     pub node: NodeId,
-    /// When it was last heard.
+    /// The time of the last contact.
     pub heard_ms: u64,
-    /// What it last said of its machine.
+    /// The host details that it last reported.
     pub machine: Option<Machine>,
 }
 
-/// Something that began, and may have ended.
+/// An ongoing or past period of abnormal operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Episode {
-    /// What.
+    /// The kind of episode.
     pub kind: EpisodeKind,
     /// When it began.
     pub from_ms: u64,
@@ -121,33 +123,33 @@ pub struct Episode {
     pub until_ms: Option<u64>,
 }
 
-/// What an [`Episode`] is.
+/// The kind of an [`Episode`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum EpisodeKind {
-    /// The process did not run.
+    /// The process was stalled or suspended.
     Standstill,
-    /// It lacked data.
+    /// The node was rebuilding lost data.
     Refill(Loss),
-    /// It refused writes.
+    /// The node rejected writes.
     RefusedWrites,
-    /// Its syncs were slow.
+    /// Disk syncs were slow.
     SlowDisk,
-    /// Another member ended and was started again.
+    /// Another member restarted.
     Restart {
-        /// Which.
+        /// The member that restarted.
         node: NodeId,
         /// Whether it had been stopped on purpose.
         was_stopped: bool,
     },
 }
 
-/// A disk at one moment.
+/// A measurement of disk usage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DiskReading {
-    /// When.
+    /// The time of the measurement.
     pub at_ms: u64,
-    /// What was free.
+    /// Free space, in bytes.
     pub free_bytes: u64,
-    /// What the store took.
+    /// The size of the store, in bytes.
     pub used_bytes: u64,
 }

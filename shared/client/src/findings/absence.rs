@@ -32,7 +32,7 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     }
 }
 
-/// What is worth remembering of the members for the day when none answers.
+/// The member details to cache, for diagnosis when no node responds.
 pub fn last_seen(facts: &Facts) -> Vec<LastSeen> {
     let members = facts.nodes.iter().filter(|node| node.status != Status::Lost);
     let seen = members.filter_map(|node| {
@@ -48,7 +48,7 @@ pub fn last_seen(facts: &Facts) -> Vec<LastSeen> {
     seen.collect()
 }
 
-/// No member answers.
+/// The finding for a cluster in which no member responds.
 pub fn nobody(viewpoint: &Viewpoint, now_ms: u64, members: &[LastSeen]) -> Finding {
     all_down(viewpoint, now_ms, members).frozen().expect("all-down has a `Code`")
 }

@@ -4,10 +4,11 @@ use super::facts::{AuthorityFacts, CertificateFacts, Facts};
 use super::{Check, Diagnosis, Severity, date, few, time};
 use crate::shell::quoted;
 
-/// How many times earlier than of a certificate the end of an authority is told: every certificate has to be issued anew before it.
+/// The factor by which the expiry thresholds of a CA exceed those of a certificate. Every certificate must be
+/// reissued before its CA expires.
 pub const EARLIER: u64 = 3;
 
-/// The one that was made last. Of two of one moment it is the first: a successor stands before those that it follows.
+/// The most recently created CA. Ties go to the first, because a successor is listed before its predecessors.
 pub fn newest<T>(all: &[T], since: impl Fn(&T) -> u64) -> Option<&T> {
     all.iter().rev().max_by_key(|authority| since(authority))
 }
@@ -39,13 +40,13 @@ fn ending(facts: &Facts, authority: &AuthorityFacts) -> Option<Diagnosis> {
     Some(finding)
 }
 
-/// Several are believed: who still needs those before the newest.
+/// Reports the progress of a CA rotation: which certificates still depend on an older CA.
 fn replacement(facts: &Facts, before: &[&AuthorityFacts]) -> Diagnosis {
     let is_behind = |certificate: &&CertificateFacts| {
         before.iter().any(|authority| certificate.authority.as_ref() == Some(&authority.name))
     };
     let mut behind: Vec<&CertificateFacts> = facts.certificates.iter().filter(is_behind).collect();
-    // Whoever looks comes last: the nodes are what others wait for.
+    // List the nodes before the observer's own certificates, since other clients wait for the nodes.
     behind.sort_by_key(|certificate| certificate.node.is_none());
     let is_unseen = |name| facts.certificate_of(name).is_none_or(|shown| shown.authority.is_none());
     let members = facts.nodes.iter().filter(|node| !facts.is_given_up(node.node));

@@ -21,7 +21,7 @@ pub struct Activity {
     pub unit: String,
     /// The recent rate; `None` until it has been measured.
     pub records_per_second: Option<u64>,
-    /// The same in bytes, where they are counted.
+    /// The recent rate in bytes, if this kind of work counts them.
     pub bytes_per_second: Option<u64>,
     /// The estimate of the slowest node; `None` if any node makes no progress.
     pub time_left_ms: Option<u64>,
@@ -31,7 +31,7 @@ pub struct Activity {
     pub limit_node: Option<String>,
     /// That node's p99 latency, in microseconds.
     pub limit_p99_us: Option<u64>,
-    /// The limit in words.
+    /// A description of the limit.
     pub reason: String,
 }
 
@@ -87,7 +87,7 @@ impl Activity {
     }
 }
 
-/// A limit in words.
+/// Describes a limit for display.
 pub fn describe(limit: &Limit) -> String {
     match limit {
         Limit::Maximum { percent } => format!("limited by the maximum background share of {percent}%"),

@@ -1,16 +1,15 @@
-//! Puts every symptom under its cause, and the worst cause first.
+//! Groups findings by root cause, with the most severe group first.
 
 use std::cmp::Reverse;
 
 use super::{Check, Diagnosis, Severity};
 
-/// Whether the text of a finding names the node that another is about.
+/// Whether the text of `finding` names the node that `other` is about.
 fn mentions(finding: &Diagnosis, other: &Diagnosis) -> bool {
     let lines = finding.evidence.iter().chain([&finding.what]);
     lines.flat_map(|line| line.split([' ', ',', ';', ':'])).any(|word| other.node.as_deref() == Some(word))
 }
 
-/// Whether one finding is the reason for another.
 fn explains(cause: &Diagnosis, symptom: &Diagnosis) -> bool {
     use Check::{
         AllDown, CertificateEnds, ClientErrors, ComparisonOverdue, Connections, CutOff, Descriptors, Disk,
@@ -25,7 +24,7 @@ fn explains(cause: &Diagnosis, symptom: &Diagnosis) -> bool {
         return is_same_node && (cause.code, symptom.code) == (Refill, Restarts) && symptom.is_past();
     }
     match (cause.code, symptom.code) {
-        // Only a certificate that has ended says since when.
+        // `since_ms` is set only if the certificate has already expired.
         (CertificateEnds, Down | Unreachable | CutOff) => is_same_node && cause.since_ms.is_some(),
         (
             Down | CutOff | EmptyMember | Refill | Refuses,
@@ -41,7 +40,7 @@ fn explains(cause: &Diagnosis, symptom: &Diagnosis) -> bool {
         }
         (MtuBlackHole, CutOff) => symptom.node.is_none() || mentions(cause, symptom),
 
-        // Only a slow disk says since when, and the network does not explain that.
+        // `since_ms` is set only for a slow disk, which packet loss does not explain.
         (LossyLink, SlowReplica) => symptom.since_ms.is_none() && mentions(cause, symptom),
         (ClientErrors | RejectedRequests, Failures) => cause.severity != Severity::Note,
         (Quota, Failures) => cause.severity == Severity::Critical,
@@ -60,7 +59,8 @@ fn explains(cause: &Diagnosis, symptom: &Diagnosis) -> bool {
     }
 }
 
-/// The same findings, each cause followed by its symptoms. A cause ranks by the worst that follows from it; the past comes last.
+/// Places each cause before its symptoms. Groups are sorted by their most severe finding, with resolved ones
+/// last.
 pub(super) fn ordered(mut findings: Vec<Diagnosis>) -> Vec<Diagnosis> {
     findings.sort_by_key(|finding| finding.severity);
     let causes: Vec<Option<usize>> =

@@ -56,7 +56,7 @@ fn owner<'a>(facts: &'a Facts, certificate: &CertificateFacts) -> Option<&'a Nod
     facts.nodes.iter().find(|node| certificate.node.as_ref() == Some(&node.name))
 }
 
-/// Adds the steps that bring the new files to the node, and have it use them.
+/// Adds the steps that copy the new certificate and key to the node and reload them.
 fn installed(
     facts: &Facts,
     node: &NodeFacts,
@@ -87,12 +87,13 @@ fn installed(
     finding.at_machine(facts, node, |machine| remedy::reload(machine, node.told.is_ok()))
 }
 
-/// The command that renews it.
+/// The command that renews a certificate.
 pub(super) fn renewal(facts: &Facts, certificate: &CertificateFacts) -> String {
     renewal_by(facts, certificate, &facts.viewpoint.authority_word())
 }
 
-/// The same with the authority in that folder. A certificate that does not lie here is issued anew for the same node.
+/// The command that renews a certificate with the CA in `dir`. Without a local copy, it issues a new
+/// certificate for the same node id.
 pub(super) fn renewal_by(facts: &Facts, certificate: &CertificateFacts, dir: &str) -> String {
     match owner(facts, certificate).filter(|_| certificate.file.as_os_str().is_empty()) {
         Some(NodeFacts { name, node, .. }) => {

@@ -6,25 +6,26 @@ use shared::wire::telemetry::Sample;
 
 use super::{Check, Diagnosis, Facts, Severity, time};
 
-/// What can be seen of a clock is a second that has ended within the last one: on average so long ago.
+/// The average age of the newest sample's timestamp: it marks the start of a second that ended within the
+/// last second.
 const SEEN_AGO_MS: i64 = 1_500;
 
 pub(super) const ADVICE: &str = "synchronize its clock with NTP: clocks decide when values expire, and which write wins \
     if two are concurrent or their quorums do not overlap";
 
-/// A clock that differs from the others.
+/// A node whose clock is skewed relative to the cluster median.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WrongClock {
-    /// Whose.
+    /// The node name.
     pub node: Name,
-    /// How far it is ahead of the clock of whoever looks, in milliseconds; negative: behind.
+    /// The node's offset from the observer's clock, in milliseconds. Negative if the node is behind.
     pub ahead_ms: i64,
-    /// The same of the middle of all clocks.
+    /// The median offset of all nodes, in milliseconds.
     pub middle_ms: i64,
 }
 
 impl WrongClock {
-    /// In one line.
+    /// A one-line description of the skew.
     pub fn what(&self) -> String {
         let difference = self.ahead_ms.saturating_sub(self.middle_ms);
         let way = if difference < 0 { "behind" } else { "ahead of" };
@@ -32,14 +33,14 @@ impl WrongClock {
     }
 }
 
-/// How far a node's clock is ahead of this machine's, by the newest second that the node remembers; right within about two
-/// seconds.
+/// Estimates a node's offset from the local clock, using its newest sample. Accurate to about two seconds.
 pub fn ahead_ms(newest: &Sample, now_ms: u64) -> Option<i64> {
     let now = i64::try_from(now_ms).ok()?;
     Some(i64::try_from(newest.wall_ms).ok()?.checked_add(SEEN_AGO_MS)?.saturating_sub(now))
 }
 
-/// Those that are further from the middle than `difference_ms`. `ahead` says how far each is ahead of one and the same clock.
+/// Returns the clocks that differ from the median by more than `difference_ms`. The offsets in `ahead` must
+/// share one reference clock.
 pub fn wrong(ahead: &[(Name, i64)], difference_ms: u64) -> Vec<WrongClock> {
     let mut sorted: Vec<i64> = ahead.iter().map(|(_, ahead_ms)| *ahead_ms).collect();
     sorted.sort_unstable();

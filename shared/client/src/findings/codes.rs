@@ -325,7 +325,7 @@ codes! { frozen {
         "Restore an earlier backup with `dynamo-ctl restore --deleted`. The finding stays until `dynamo-ctl repair verify --acknowledge-loss`.";
 } }
 
-/// There is no finding of that name.
+/// An unknown finding code.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("unknown finding code `{name}`{}", .near.as_ref().map_or_else(String::new, |near| format!("; did you mean {near}?")))]
 pub struct NotACode {

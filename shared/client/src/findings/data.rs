@@ -12,7 +12,7 @@ use super::{Check, Details, Diagnosis, Risk, Severity, count, few, integrity, si
 pub(super) const COMPARING: Risk =
     Risk::Reversible("extra disk reads on the replicas; client requests take priority");
 
-/// For this long after a peer is back, requests that it missed are not held against it.
+/// The grace period after a peer returns, during which its missed requests are not reported.
 const RETURNED_MS: u64 = 60_000;
 
 pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
@@ -27,7 +27,7 @@ pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diag
     reaping(facts, findings);
 }
 
-/// What is kept for one node.
+/// The hints that other nodes hold for one node.
 #[derive(Default)]
 struct Kept {
     hints: u64,
@@ -87,7 +87,8 @@ fn siblings(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let holders = facts.told().filter(|(_, told)| told.store.conflicts > 0);
     let by: Vec<String> =
         holders.map(|(node, told)| format!("{} on {}", told.store.conflicts, node.name)).collect();
-    // A node with very many conflicts finds the key late, and an older release never.
+    // Fall back to the counters: a node with very many conflicts is slow to identify the key, and older
+    // releases never do.
     let is_unnamed = !findings.iter().any(|finding| finding.code == Check::SiblingLimit);
     let refusing =
         told().filter(|told| is_unnamed && (told.vitals.is_none() || told.store.conflicts > 1_000));
@@ -174,12 +175,13 @@ fn comparisons(facts: &Facts, node: &NodeFacts, told: &SelfReport, findings: &mu
     );
 }
 
-/// For how long a node could have been compared with another, and was not.
+/// How long a node has gone without an anti-entropy exchange with a peer, counting only time in which one was
+/// possible.
 fn uncompared_ms(facts: &Facts, told: &SelfReport, repair: &RepairStatus, round: &Round) -> u64 {
     let since = |moment_ms: u64| facts.now_ms.saturating_sub(moment_ms);
     let scheduled = match round.ended_ms_ago {
         Some(ended_ms_ago) => ended_ms_ago,
-        // Whatever they share may be theirs since a moment ago.
+        // During a ring change, they may have only just begun to share partitions.
         None if facts.operation.is_some() => 0,
         None => told.uptime_ms,
     };

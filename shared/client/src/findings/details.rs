@@ -74,7 +74,7 @@ impl Link<'_> {
     }
 }
 
-/// The same in both directions.
+/// The text is the same in both directions.
 impl fmt::Display for Link<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (from, to) = (&self.from.name, &self.to.name);

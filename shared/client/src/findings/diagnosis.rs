@@ -10,29 +10,29 @@ macro_rules! finding_struct {
         $(#[$attribute])*
         #[derive(Debug, Clone, PartialEq, Eq)]
         pub struct $type {
-            /// How bad.
+            /// The severity.
             pub severity: Severity,
-            /// What kind of finding; its name is stable, for scripts.
+            /// The kind of finding. Its name is stable, for use in scripts.
             pub code: $code,
-            /// The node that it is about.
+            /// The affected node, if the finding is about a single node.
             pub node: Option<String>,
-            /// What, in one line.
+            /// A one-line summary.
             pub what: String,
-            /// What shows it, line by line.
+            /// Lines of supporting evidence.
             pub evidence: Vec<String>,
-            /// What to do, in words; empty: the command says it.
+            /// The recommended action. Empty if the command needs no explanation.
             pub advice: &'static str,
-            /// The `dynamo-ctl` command that fixes it, or that shows what has to be known first; without the program's name.
+            /// The arguments of the `dynamo-ctl` command that fixes or investigates the problem.
             pub command: String,
-            /// What fixes it, in order. Empty: nothing can be typed that does, and `command` shows more.
+            /// The commands that fix the problem, in order. If there are none, `command` shows more detail.
             pub steps: Vec<Step>,
-            /// What the steps risk. `None`: no tool runs them.
+            /// The risk of running the steps. `None` if they must not be run automatically.
             pub risk: Option<Risk>,
-            /// Whether it follows from the nearest finding before it that is no symptom.
+            /// Whether this is a consequence of the closest preceding finding that is not a symptom.
             pub is_symptom: bool,
-            /// When it began, where that is known, in milliseconds since 1970.
+            /// When the problem began, in Unix milliseconds, if known.
             pub since_ms: Option<u64>,
-            /// When it ended; `None` while it lasts.
+            /// When the problem ended. `None` while it is active.
             pub until_ms: Option<u64>,
             $($(#[$doc])* pub $field: $of,)*
         }
@@ -57,17 +57,17 @@ macro_rules! finding_struct {
                 }
             }
 
-            /// Whether it is over.
+            /// Whether the problem is resolved.
             pub fn is_past(&self) -> bool {
                 self.until_ms.is_some()
             }
 
-            /// The commands to show: the steps that fix it, else the one that tells more.
+            /// The commands to display: `steps`, or `command` if there are none.
             pub fn commands(&self) -> Vec<Step> {
                 if self.steps.is_empty() { vec![Step::Ctl(self.command.clone())] } else { self.steps.clone() }
             }
 
-            /// Whether it says that this node is down, and not merely that it has not answered.
+            /// Whether this finding reports `node` as down, rather than just unresponsive.
             pub fn calls_down(&self, node: &str) -> bool {
                 self.code == $code::Down
                     && self.what.strip_prefix(node).is_some_and(|rest| rest.starts_with(" is down"))
@@ -77,10 +77,10 @@ macro_rules! finding_struct {
 }
 
 finding_struct! {
-    /// Something that an operator should know.
+    /// A finding: a problem or notable condition in the cluster.
     #[non_exhaustive]
     Diagnosis, Check,
-    /// The zones that it is about.
+    /// The affected zones.
     zones: Vec<String>,
     /// The findings about single nodes, links and partitions that a finding about zones replaces.
     parts: Vec<Diagnosis>
@@ -138,13 +138,13 @@ impl Diagnosis {
         Self { since_ms, ..self }
     }
 
-    /// Its command fixes it.
+    /// Adds the finding's command as a step that fixes it.
     pub(super) fn mends(mut self, risk: Risk) -> Self {
         self.steps.push(Step::Ctl(self.command.clone()));
         Self { risk: Some(risk), ..self }
     }
 
-    /// Adds a line to type at a node's machine, if that is known.
+    /// Adds a shell command to run on the node's host, if the host is known.
     pub(super) fn at_machine(
         mut self,
         facts: &Facts,

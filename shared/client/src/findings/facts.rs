@@ -20,80 +20,80 @@ use shared::wire::vitals::{Absentee, DiskReading, Episode, EpisodeKind, Machine,
 use super::{Thresholds, Viewpoint};
 use crate::health::{Demand, PartitionHealth, Presence, Quorums, is_cut_off};
 
-/// What is known of a cluster.
+/// A snapshot of cluster state, which is the input of the checks.
 #[derive(Debug, Clone)]
 pub struct Facts {
-    /// When, by the clock of whoever looks, in milliseconds since 1970.
+    /// The observer's time, in Unix milliseconds.
     pub now_ms: u64,
-    /// From where on something is worth saying.
+    /// The thresholds for findings.
     pub thresholds: Thresholds,
-    /// Most siblings that a key may have, where a bucket says nothing else.
+    /// The default sibling limit per key. Buckets can override it.
     pub siblings_max: u32,
     /// N, R and W.
     pub quorum: Quorum,
-    /// Whether only owners count, where a bucket says nothing else.
+    /// Whether quorums are strict by default. Buckets can override it.
     pub strict: bool,
-    /// The newest version of the declared state that anybody has.
+    /// The newest metadata version on any node.
     pub state_version: u64,
-    /// Partition by partition.
+    /// The placement of each partition, indexed by partition id.
     pub ring: Vec<PartitionView>,
     /// Every bucket.
     pub buckets: Vec<Bucket>,
     /// Every member.
     pub nodes: Vec<NodeFacts>,
-    /// Nodes that wait to be admitted; by their ids, where several have one name.
+    /// Nodes waiting to join: their names, or their ids if the name is ambiguous.
     pub waiting: Vec<Name>,
-    /// Names of former members: nobody can join under them.
+    /// Names of former members, which cannot be reused.
     pub former: Vec<Name>,
-    /// The operation under way.
+    /// The ring change in progress.
     pub operation: Option<Operation>,
-    /// When the last one ended, in milliseconds since 1970; `None`: none is known that did.
+    /// When the last known ring change ended, in Unix milliseconds.
     pub operation_ended_ms: Option<u64>,
     /// Whether transfers are paused.
     pub is_paused: bool,
-    /// Certificates whose end is known.
+    /// The certificates whose expiry is known.
     pub certificates: Vec<CertificateFacts>,
-    /// Authorities that whoever looks believes.
+    /// The CAs that the observer trusts.
     pub authorities: Vec<AuthorityFacts>,
-    /// The protocol that every member has to speak.
+    /// The protocol version that every member must support.
     pub protocol: Protocol,
-    /// The ids of `buckets`, in their order.
+    /// The ids of `buckets`, in the same order.
     pub bucket_ids: Vec<BucketId>,
-    /// Changes that wait to be committed.
+    /// Staged ring changes.
     pub staged: Vec<Change>,
-    /// From where it is looked at.
+    /// The observer's local state.
     pub viewpoint: Viewpoint,
 }
 
-/// A member.
+/// The known state of one member.
 #[derive(Debug, Clone)]
 pub struct NodeFacts {
-    /// Its id.
+    /// The node id.
     pub node: NodeId,
-    /// Its name.
+    /// The node name.
     pub name: Name,
-    /// As declared.
+    /// The membership status in the cluster metadata.
     pub status: Status,
-    /// Replicas that it holds.
+    /// The number of partition replicas that the node holds.
     pub replicas: u32,
-    /// The share that its weight gives it, in thousandths of a replica.
+    /// The number of replicas that its weight implies, in thousandths.
     pub ideal_millireplicas: u64,
-    /// What it says of itself; or why it says nothing.
+    /// The node's own report, or the reason why there is none.
     pub told: Result<Box<SelfReport>, String>,
-    /// What is known of it even when it says nothing.
+    /// Information that is available even if the node does not respond.
     pub background: Background,
 }
 
-/// What others, and its own earlier answers, tell of a member.
+/// Information about a member from its peers and its earlier responses.
 #[derive(Debug, Clone, Default)]
 pub struct Background {
-    /// Where it is declared to be.
+    /// The node's address in the cluster metadata.
     pub address: Option<SocketAddr>,
-    /// What it last said of its machine.
+    /// The host details that the node last reported.
     pub machine: Option<Machine>,
-    /// When it was last heard, if it does not answer.
+    /// The time of the last contact, if the node does not respond.
     pub heard_ms: Option<u64>,
-    /// Whether it is certain that others hear it while it does not answer here.
+    /// Whether its peers can definitely reach the node, although the observer cannot.
     pub is_heard_by_others: bool,
 }
 
@@ -101,38 +101,38 @@ pub struct Background {
 #[deprecated(note = "renamed to `SelfReport`")]
 pub type Told = SelfReport;
 
-/// What a node says of itself.
+/// A node's report of its own state.
 #[derive(Debug, Clone, Default)]
 pub struct SelfReport {
-    /// The release that it runs; `None`: it did not say.
+    /// The release that the node runs, if reported.
     pub program: Option<Program>,
-    /// The version of the declared state that it has; `None`: it waits with an empty store.
+    /// The node's metadata version. `None` if it is uninitialised, with an empty store.
     pub state_version: Option<u64>,
-    /// For how long it has been running, in milliseconds.
+    /// Uptime in milliseconds.
     pub uptime_ms: u64,
-    /// How it sees the others.
+    /// The node's view of its peers.
     pub peers: Vec<PeerStatus>,
-    /// Of how many partitions it holds a replica.
+    /// The number of partitions that the node replicates.
     pub partitions_owned: u32,
-    /// In how many of them its "not found" counts.
+    /// The number of those that have caught up, so that a "not found" counts towards R.
     pub partitions_compared: u32,
-    /// Partitions that it lost what it held of, and is not refilled in yet.
+    /// Partitions that lost data and have not been rebuilt yet.
     pub lacking: Vec<PartitionId>,
-    /// What of the deleted waits to be reaped.
+    /// The tombstone collection backlog.
     pub reaping: Reaping,
-    /// What it keeps.
+    /// Storage statistics.
     pub store: StoreStatus,
-    /// Damaged records that it has met since it started.
+    /// Corrupt records found since the node started.
     pub damaged_records: u64,
-    /// `Some`: it was told to leave its work to others.
+    /// Drain progress, if the node is draining.
     pub drain: Option<DrainStatus>,
-    /// How its repairs stand, where that was asked.
+    /// The repair status, if it was queried.
     pub repair: Option<RepairStatus>,
-    /// What it takes in or gives up.
+    /// Incoming and outgoing partition transfers.
     pub transfers: Vec<Transfer>,
-    /// What it measured lately.
+    /// Recent measurements.
     pub recent: Recent,
-    /// Its machine and its recent past, on the observer's clock; `None`: it is of an older release.
+    /// Host details and recent events, with times on the observer's clock. `None` for older releases.
     pub vitals: Option<Vitals>,
 }
 
@@ -141,14 +141,14 @@ impl SelfReport {
         self.vitals.iter().flat_map(|vitals| &vitals.episodes)
     }
 
-    /// When an episode of this kind began that still lasts.
+    /// The start of the ongoing episode of this kind, if any.
     pub(super) fn began_ms(&self, kind: EpisodeKind) -> Option<u64> {
         self.episodes()
             .find(|episode| episode.kind == kind && episode.until_ms.is_none())
             .map(|episode| episode.from_ms)
     }
 
-    /// Whether such an episode ended so lately that its measurements still show it.
+    /// Whether an episode of this kind ended recently enough to still affect the measurements.
     pub(super) fn has_just_had(&self, kind: EpisodeKind, now_ms: u64) -> bool {
         let shown_ms = (u64::from(super::evidence::PRESENT_SECONDS) + 3) * 1000;
         let ends =
@@ -161,37 +161,38 @@ impl SelfReport {
     }
 }
 
-/// What a node measured lately.
+/// A node's recent measurements.
 #[derive(Debug, Clone, Default)]
 pub struct Recent {
-    /// The last seconds, added up; [`Sample::seconds`] says how long they were in all.
+    /// The sum of the latest samples, which cover [`Sample::seconds`].
     pub sum: Sample,
-    /// How its disk filled over a longer time.
+    /// The longer-term trend in disk usage.
     pub disk: Option<DiskTrend>,
-    /// How far its wall clock is ahead of that of whoever looks, in milliseconds; right within about two seconds.
+    /// How far the node's clock is ahead of the observer's, in milliseconds. Accurate to about two seconds.
     pub ahead_ms: Option<i64>,
-    /// For how many seconds in a row, up to the newest, it has turned requests away.
+    /// The number of consecutive seconds with failed requests, up to the newest sample.
     pub failing_seconds: usize,
 }
 
-/// How a disk filled.
+/// The change in disk usage over a period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DiskTrend {
-    /// In how much time, in milliseconds.
+    /// The length of the period, in milliseconds.
     pub over_ms: u64,
-    /// How many bytes fewer are free; negative: more.
+    /// The decrease in free bytes. Negative if space was freed.
     pub lost_bytes: i64,
-    /// How many it would have been, had it gone all the time as in the calmest part of it: a burst is no trend.
+    /// The decrease extrapolated from the quarter of the period with the least growth, which filters out
+    /// bursts.
     pub steady_bytes: i64,
-    /// How many bytes more the store takes; the rest is files of others.
+    /// The growth of the store itself. Other files account for the rest.
     pub own_bytes: i64,
 }
 
-/// Into how many parts the past of a disk is cut.
+/// The number of intervals into which the period is split.
 const DISK_PARTS: i64 = 4;
 
 impl DiskTrend {
-    /// How a disk filled from the first to the last of some samples; `None`: they are of one moment.
+    /// The trend from the first sample to the last. `None` if they span no time.
     pub fn of(past: &[Sample]) -> Option<Self> {
         Self::between(&past.iter().filter_map(Self::reading).collect::<Vec<_>>())
     }
@@ -227,38 +228,39 @@ impl DiskTrend {
     }
 }
 
-/// A certificate.
+/// The known state of a certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CertificateFacts {
-    /// Whose, in words: `node-1`, `the profile's admin`.
+    /// The holder, for display: `node-1` or `the profile's admin`.
     pub whose: String,
-    /// The node, if it is one's.
+    /// The node name, for a node certificate.
     pub node: Option<Name>,
-    /// Where it lies on the machine of whoever looks; empty if it does not.
+    /// The path on the observer's host. Empty if there is no local copy.
     pub file: PathBuf,
-    /// Until when it is valid, in milliseconds since 1970; `None`: it was refused here, as one that has expired or is not valid yet.
+    /// The expiry, in Unix milliseconds. `None` if the observer rejected the certificate as expired or not
+    /// yet valid.
     pub until_ms: Option<u64>,
-    /// Who issued it, by name, where that is known.
+    /// The name of the issuing CA, if known.
     pub authority: Option<String>,
-    /// Who made the cluster believe it no more, and when.
+    /// The revocation, if the certificate is revoked.
     pub revoked: Option<Revoked>,
 }
 
-/// An authority that is believed.
+/// A trusted certificate authority (CA).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AuthorityFacts {
-    /// Its name, as certificates have it that it issued.
+    /// The issuer name in its certificates.
     pub name: String,
-    /// Where its certificate lies on the machine of whoever looks.
+    /// The path of the CA certificate on the observer's host.
     pub file: PathBuf,
-    /// Since when it is valid, in milliseconds since 1970.
+    /// The start of its validity, in Unix milliseconds.
     pub since_ms: u64,
-    /// Until when it is valid, in milliseconds since 1970.
+    /// The expiry, in Unix milliseconds.
     pub until_ms: u64,
 }
 
 impl Facts {
-    /// What a node is called, or its id where it is none that is known.
+    /// A node's name, or its id if it is not a known member.
     pub fn name_of(&self, node: NodeId) -> String {
         let known = self.nodes.iter().find(|known| known.node == node);
         known.map_or_else(|| node.to_string(), |known| known.name.to_string())
@@ -272,17 +274,17 @@ impl Facts {
         self.viewpoint.clock_time(at_ms, self.now_ms)
     }
 
-    /// ` since 18:13:43`, or nothing.
+    /// Formats ` since 18:13:43`, or an empty string for `None`.
     pub(super) fn since(&self, at_ms: Option<u64>) -> String {
         at_ms.map_or_else(String::new, |at_ms| format!(" since {}", self.clock_time(at_ms)))
     }
 
-    /// Nodes that answer, with what they say.
+    /// The responding members, with their reports.
     pub fn told(&self) -> impl Iterator<Item = (&NodeFacts, &SelfReport)> {
         self.nodes.iter().filter_map(|node| node.told.as_deref().ok().map(|told| (node, told)))
     }
 
-    /// How a node stands for those who read and write.
+    /// A node's availability for reads and writes.
     pub fn presence(&self, node: NodeId) -> Presence {
         let known = self.nodes.iter().find(|known| known.node == node);
         match known.and_then(|known| known.told.as_deref().ok()) {
@@ -290,13 +292,15 @@ impl Facts {
             Some(_) if is_cut_off(self.views_of(node)) => Presence::Down,
             Some(told) if told.store.refuses_writes.is_some() => Presence::Full,
             Some(_) => Presence::Up,
-            // Whom the others hear serves them, whether it answers here or not.
+            // A node that its peers can reach still serves as a replica, even if the observer cannot reach
+            // it.
             None if known.is_some() && self.views_of(node).max() == Some(Liveness::Up) => Presence::Up,
             None => Presence::Down,
         }
     }
 
-    /// How the other nodes that answer see it. One that was shut out hears nobody, which says nothing of them.
+    /// A node's liveness according to each responding peer. Ignores revoked peers, which see every node as
+    /// down.
     fn views_of(&self, node: NodeId) -> impl Iterator<Item = Liveness> {
         let is_any_revoked = self.certificates.iter().any(|certificate| certificate.revoked.is_some());
         let witnesses = self
@@ -306,37 +310,37 @@ impl Facts {
         peers.filter(move |peer| peer.node == node).map(|peer| peer.liveness)
     }
 
-    /// Whether it answers here, and none of the others hears it, or may.
+    /// Whether a responding node is cut off from all its peers, or has a revoked certificate.
     pub fn is_shut_out(&self, node: &NodeFacts) -> bool {
         self.revocation_of(&node.name).is_some() || is_cut_off(self.views_of(node.node))
     }
 
-    /// The certificate of a node, where anything is known of it.
+    /// A node's certificate, if known.
     pub fn certificate_of(&self, node: &Name) -> Option<&CertificateFacts> {
         self.certificates.iter().find(|certificate| certificate.node.as_ref() == Some(node))
     }
 
-    /// How the certificate that a node shows was revoked.
+    /// The revocation of a node's certificate, if it is revoked.
     pub fn revocation_of(&self, node: &Name) -> Option<&Revoked> {
         self.certificate_of(node)?.revoked.as_ref()
     }
 
-    /// Whether an administrator has given a node up: others are taking its place.
+    /// Whether an administrator has declared the node lost, so that other nodes are taking over its replicas.
     pub fn is_given_up(&self, node: NodeId) -> bool {
         self.nodes.iter().any(|known| known.node == node && known.status == Status::Lost)
     }
 
-    /// Who lost what they held of which partitions, and are not refilled yet.
+    /// The replicas that lost data and have not been rebuilt yet.
     pub fn lacking(&self) -> impl Iterator<Item = (NodeId, PartitionId)> {
         self.told().flat_map(|(node, told)| told.lacking.iter().map(|&partition| (node.node, partition)))
     }
 
-    /// What is asked of partitions where a bucket says nothing else.
+    /// The cluster's default quorum requirements.
     pub fn demand(&self) -> Demand {
         Demand { r: self.quorum.r(), w: self.quorum.w(), strict: self.strict }
     }
 
-    /// What is asked of partitions for keys of this bucket; `None`: no more than the cluster's settings say.
+    /// A bucket's quorum requirements, or `None` if they equal the cluster's.
     pub fn demand_of(&self, bucket: &Bucket) -> Option<Demand> {
         let quorum = self.quorum.with(bucket.r, bucket.w).ok()?;
         let strict = bucket.strict.unwrap_or(self.strict);
@@ -349,18 +353,18 @@ impl Facts {
         Quorums::new(self.quorum, self.nodes.iter().filter(|node| node.status != Status::Joining).count())
     }
 
-    /// How every partition stands when this is asked of it.
+    /// The health of every partition under the given quorum requirements.
     pub fn partitions(&self, demand: Demand) -> Vec<PartitionHealth> {
         self.partitions_without(&BTreeSet::new(), demand)
     }
 
-    /// The same if these nodes were down too.
+    /// Like [`Self::partitions`], assuming that the nodes in `down` have also failed.
     pub fn partitions_without(&self, down: &BTreeSet<NodeId>, demand: Demand) -> Vec<PartitionHealth> {
         let others = self.nodes.iter().filter(|node| !down.contains(&node.node));
         self.partitions_among(&others.map(|node| (node.node, self.presence(node.node))).collect(), demand)
     }
 
-    /// The same if all nodes but these were down.
+    /// Like [`Self::partitions`], treating nodes that are not in `presences` as down.
     pub(super) fn partitions_among(
         &self,
         presences: &BTreeMap<NodeId, Presence>,
@@ -373,12 +377,12 @@ impl Facts {
         self.quorums().partitions(&self.ring, &members, presence, lacks, demand)
     }
 
-    /// Who sees a node so, by name.
+    /// The names of the members that report this liveness for `node`.
     pub fn seen_by(&self, node: NodeId, liveness: Liveness) -> Vec<&Name> {
         self.witnesses(node, liveness).map(|witness| &witness.name).collect()
     }
 
-    /// Who sees a node so.
+    /// The members that report this liveness for `node`.
     pub fn witnesses(&self, node: NodeId, liveness: Liveness) -> impl Iterator<Item = &NodeFacts> {
         let sees = move |told: &SelfReport| {
             told.peers.iter().any(|peer| peer.node == node && peer.liveness == liveness)
@@ -388,7 +392,7 @@ impl Facts {
 }
 
 impl CertificateFacts {
-    /// Whether it is too late to renew it in time.
+    /// Whether the certificate has expired, or was rejected as outside its validity period.
     pub fn is_expired(&self, now_ms: u64) -> bool {
         self.until_ms.is_none_or(|until_ms| until_ms <= now_ms)
     }

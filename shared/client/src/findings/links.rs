@@ -8,10 +8,11 @@ use shared::wire::look::Liveness;
 use super::facts::{Facts, NodeFacts};
 use super::{Check, Details, Diagnosis, Severity, certificates, date, few};
 
-/// More cuts than this are told as one split.
+/// More broken links than this are reported as a single network partition.
 const PAIRS_MAX: usize = 3;
 
-/// A direction that worked so much longer than the other is not the one that was cut: it ended with the connection.
+/// If one direction outlasted the other by this much, it was not blocked itself: it ended when the connection
+/// closed.
 const LATER_MS: u64 = 1_500;
 
 const ADVICE: &str = "check firewalls and routes between the nodes (UDP, from and to their listen ports)";
@@ -19,7 +20,7 @@ const ADVICE: &str = "check firewalls and routes between the nodes (UDP, from an
 pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
     let (alone, others): (Vec<&NodeFacts>, Vec<_>) =
         facts.told().map(|(node, _)| node).partition(|node| facts.is_shut_out(node));
-    // Whom nobody hears hears nobody: that is said once, of the one who is alone.
+    // An isolated node sees all its peers as down. Report that node once, instead of each link.
     findings.extend(alone.iter().map(|node| shut_out(facts, node)));
     let misses: BTreeSet<(NodeId, NodeId)> = facts
         .told()
@@ -115,7 +116,7 @@ fn shut_out(facts: &Facts, node: &NodeFacts) -> Diagnosis {
         facts.certificate_of(name).zip(facts.revocation_of(name))
     {
         let what = format!("{name} is rejected by its peers: its certificate was revoked");
-        // No steps: somebody revoked it for a reason.
+        // No automatic steps, because the revocation was deliberate.
         Diagnosis::new(Severity::Critical, Check::CutOff, what, certificates::renewal(facts, certificate))
             .since(Some(revoked.at_ms))
             .shown_by(format!("{} was revoked on {} by {}", revoked.serial, date(revoked.at_ms), revoked.by))

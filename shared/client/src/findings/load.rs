@@ -67,7 +67,7 @@ fn disk(thresholds: &Thresholds, node: &NodeFacts, told: &SelfReport) -> Option<
         _ if is_little => (Severity::Warning, format!("the disk of {name} has only {} free", size(free))),
         _ => return None,
     };
-    // What other nodes could take over is the store's alone.
+    // Rebalancing helps only if the store itself is growing.
     let is_own = trend.is_none_or(|trend| trend.own_bytes >= trend.lost_bytes / 2);
     let (command, advice) = if is_own {
         (
@@ -93,7 +93,8 @@ fn disk(thresholds: &Thresholds, node: &NodeFacts, told: &SelfReport) -> Option<
     Some(finding)
 }
 
-/// How much more than its share a node holds: of bytes, which keys bring about, and of replicas, which the ring does.
+/// Reports the node that most exceeds its share of bytes. Its replica count shows whether the keys or the
+/// placement are the cause.
 fn skew(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     if facts.operation.as_ref().is_some_and(|operation| !operation.state.is_over()) {
         return;
@@ -132,7 +133,7 @@ fn skew(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     );
 }
 
-/// Everybody's operations together, by what they are about.
+/// Sums the operation counts of all nodes, grouped by `K`.
 fn together<K: Ord>(facts: &Facts, of: impl Fn(&Sample) -> Vec<(K, u64)>) -> BTreeMap<K, u64> {
     let mut all = BTreeMap::new();
     for (_, told) in facts.told() {
@@ -156,7 +157,7 @@ fn hot_range(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let is_fast = most.checked_div(seconds).is_some_and(|rate| rate >= thresholds.hot_rate);
     let is_far_from_the_middle =
         most.saturating_mul(1000) >= middle.saturating_mul(thresholds.hot_range_permille);
-    // One busy range of very few says nothing: everybody asks for a few keys only.
+    // With few active ranges, the workload just uses few keys, and an imbalance is expected.
     if (ranges.len() as u64) < thresholds.hot_ranges_least || !is_fast || !is_far_from_the_middle {
         return;
     }
@@ -222,7 +223,7 @@ fn hot_key(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     );
 }
 
-/// Requests that nodes turn away, and requests that take longer than the objective.
+/// Reports rejected requests and latency above the objective.
 fn service(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let failing = facts.told().filter(|(_, told)| told.recent.failing_seconds >= PRESENT_SECONDS as usize);
     // Refused writes have a finding of their own, and stay in the counts for a moment.

@@ -81,15 +81,15 @@ pub use remedy::{Risk, Step};
 pub use thresholds::{Adjustment, Adjustments, Criteria, Thresholds};
 pub use viewpoint::Viewpoint;
 
-/// How bad something is; the worst first.
+/// The severity of a finding. The most severe sorts first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Severity {
     /// Requests fail, or data has too few copies left.
     Critical,
-    /// It will hurt if nobody acts.
+    /// A problem that will cause harm unless an operator acts.
     Warning,
-    /// Worth knowing; nothing is amiss for those who read and write.
+    /// Informational. Reads and writes are not affected.
     Note,
 }
 
@@ -129,23 +129,23 @@ fn unordered(facts: &Facts, details: &Details<'_>) -> Vec<Diagnosis> {
     findings
 }
 
-/// A key as an argument of a command; `None` if it cannot be typed.
+/// Quotes a key as a command argument. `None` if it is not printable text, or looks like a flag.
 fn typed(key: &[u8]) -> Option<String> {
     let text = str::from_utf8(key).ok()?;
     (!text.starts_with('-') && !text.contains(char::is_control)).then(|| quoted(text))
 }
 
-/// So many of them: `1 partition`, `2 partitions`.
+/// Formats a count with its noun: `1 partition`, `2 partitions`.
 fn count(number: u64, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
-/// Whether `part` is at least so many thousandths of `whole`.
+/// Whether `part` is at least `permille` thousandths of `whole`.
 fn reaches(part: u64, whole: u64, permille: u64) -> bool {
     u128::from(part) * 1000 >= u128::from(whole) * u128::from(permille)
 }
 
-/// The first few of many, and how many more there are.
+/// Lists the first few items and counts the rest.
 fn few<T: ToString>(all: &[T]) -> String {
     const SHOWN_MAX: usize = 5;
     let shown: Vec<String> = all.iter().take(SHOWN_MAX).map(ToString::to_string).collect();
@@ -153,7 +153,7 @@ fn few<T: ToString>(all: &[T]) -> String {
     if more == 0 { shown.join(", ") } else { format!("{} and {more} more", shown.join(", ")) }
 }
 
-/// A length of time in whole units of the two largest.
+/// Formats a duration in its two largest units.
 fn time(ms: u64) -> String {
     let seconds = ms / 1000;
     let (days, hours, minutes) = (seconds / 86_400, seconds / 3600 % 24, seconds / 60 % 60);
@@ -165,7 +165,7 @@ fn time(ms: u64) -> String {
     }
 }
 
-/// The day of a moment, in UTC: `2026-11-22`. Counted in eras of 400 years that begin in March, so that leap days come last.
+/// Formats a UTC date: `2026-11-22`. Uses 400-year eras that start in March, so that leap days come last.
 fn date(ms: u64) -> String {
     let day = ms / 86_400_000 + 719_468;
     let (era, of_era) = (day / 146_097, day % 146_097);
@@ -177,7 +177,7 @@ fn date(ms: u64) -> String {
     format!("{:04}-{month:02}-{day:02}", era * 400 + year + later)
 }
 
-/// A number of bytes in the largest unit.
+/// Formats a size in the largest binary unit that fits.
 fn size(bytes: u64) -> String {
     const UNITS: [(&str, u64); 4] = [("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
     match UNITS.into_iter().find(|(_, unit)| bytes >= *unit) {
@@ -189,7 +189,7 @@ fn size(bytes: u64) -> String {
     }
 }
 
-/// Microseconds in milliseconds.
+/// Formats microseconds as milliseconds.
 fn ms(us: u32) -> String {
     format!("{}.{}ms", us / 1000, us % 1000 / 100)
 }

@@ -11,7 +11,7 @@ use super::{Check, Details, Diagnosis, Severity, count, few, integrity, size, ti
 use crate::near::free_name;
 use crate::shell::quoted;
 
-/// A member that starts with an empty store has found the others within this time.
+/// The time that a member with an empty store may take to contact its peers.
 const FOUND_MS: u64 = 10_000;
 
 pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
@@ -50,7 +50,7 @@ pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diag
     }
 }
 
-/// The others hear two machines by turns, and both say that they are this member.
+/// Detects a cloned node: peers see the same identity alternate between two addresses.
 fn twin(facts: &Facts, node: &NodeFacts) -> Option<Diagnosis> {
     let name = &node.name;
     let told = facts.told().flat_map(|(witness, told)| told.peers.iter().map(move |peer| (witness, peer)));
@@ -75,7 +75,7 @@ fn twin(facts: &Facts, node: &NodeFacts) -> Option<Diagnosis> {
     )
 }
 
-/// A machine was set up anew under its old name, and is another node by its certificate.
+/// A reinstalled host has a member's name, but its certificate has a different node id.
 fn stranger(facts: &Facts, member: &NodeFacts) -> Diagnosis {
     let (name, id) = (&member.name, member.node);
     Diagnosis::new(
@@ -89,7 +89,7 @@ fn stranger(facts: &Facts, member: &NodeFacts) -> Diagnosis {
     .advise("this certificate gives the new host that member's identity; start it with an empty store and it rebuilds from its peers")
 }
 
-/// A machine was set up anew under the name of a member that left.
+/// A pending node reuses the name of a former member.
 fn namesake(facts: &Facts, name: &Name) -> Diagnosis {
     let members = facts.nodes.iter().map(|node| &node.name);
     let known: Vec<&Name> = members.chain(&facts.waiting).chain(&facts.former).collect();
@@ -108,7 +108,7 @@ fn namesake(facts: &Facts, name: &Name) -> Diagnosis {
     .advise("it can join with this new certificate")
 }
 
-/// It never comes back under its name, and nobody has to do anything about that.
+/// A node that was declared lost never returns under its name, so no action is needed.
 fn given_up(facts: &Facts, node: &NodeFacts) -> Diagnosis {
     let name = &node.name;
     let command = facts
@@ -242,7 +242,7 @@ fn late(facts: &Facts, node: &NodeFacts, told: &SelfReport) -> Option<Diagnosis>
     let standstills = told.episodes().filter(|episode| episode.kind == EpisodeKind::Standstill);
     let is_often =
         standstills.filter(|episode| facts.now_ms.saturating_sub(episode.from_ms) < 30_000).count() > 2;
-    // A single standstill is over by the time that it can be told.
+    // A single stall has already ended by the time the node reports it.
     let is_over = !is_often && told.has_just_had(EpisodeKind::Standstill, facts.now_ms);
     (late_ms > facts.thresholds.late_ms && !is_over).then(|| {
         Diagnosis::new(
@@ -257,7 +257,7 @@ fn late(facts: &Facts, node: &NodeFacts, told: &SelfReport) -> Option<Diagnosis>
     })
 }
 
-/// Whom a node hears, in words.
+/// Describes which peers a node sees as up.
 fn hears(facts: &Facts, told: &SelfReport) -> String {
     let up = told.peers.iter().filter(|peer| peer.liveness == Liveness::Up);
     let names: Vec<String> = up.map(|peer| facts.name_of(peer.node)).collect();

@@ -8,7 +8,7 @@ use shared::wire::vitals::EpisodeKind;
 use super::details::{Details, Link, distinct_pairs};
 use super::{Check, Criteria, Diagnosis, Facts, NodeFacts, Severity, few, time};
 
-/// The outages that one witness saw. The longest series is the greatest.
+/// The outages that one peer observed. Ordered by count first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Series {
     count: u64,

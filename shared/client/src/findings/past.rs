@@ -10,7 +10,7 @@ pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diag
     for (node, told) in facts.told() {
         let own = recent(facts, told).rev().filter_map(|episode| over(facts, node, episode));
         for finding in restart(facts, node).into_iter().chain(own).chain(outage(facts, details, node, told)) {
-            // The newest of a kind is enough, and what is back is told as present.
+            // Keep only the newest of each kind, and none if the problem is active again.
             if !findings.iter().any(|known| (known.code, &known.node) == (finding.code, &finding.node)) {
                 findings.push(finding);
             }
@@ -56,7 +56,7 @@ fn resolved(node: &NodeFacts, code: Check, what: String, from_ms: u64, until_ms:
     Diagnosis { until_ms: Some(until_ms), ..finding }
 }
 
-/// A node does not know how it ended. The others do.
+/// Uses the peers' reports, because a node does not know how its previous run ended.
 fn restart(facts: &Facts, node: &NodeFacts) -> Option<Diagnosis> {
     let is_restart = |episode: &&Episode| matches!(episode.kind, EpisodeKind::Restart { node: other, .. } if other == node.node);
     let seen = facts

@@ -27,7 +27,7 @@ pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diag
     overlap(facts, findings);
 }
 
-/// Every partition, judged by what one bucket asks of it, or by what is asked where a bucket says nothing else.
+/// Partition health under the quorum requirements of one bucket, or the cluster's defaults.
 struct Asked<'a> {
     whose: Option<&'a Bucket>,
     demand: Demand,
@@ -40,18 +40,18 @@ impl Asked<'_> {
         self.partitions.iter().filter(|partition| partition.is_unavailable())
     }
 
-    /// Partitions that are served, and lack an owner.
+    /// Partitions that are available but under-replicated.
     fn short(&self) -> impl Iterator<Item = &PartitionHealth> {
         self.partitions.iter().filter(|partition| !partition.is_unavailable() && !partition.is_whole())
     }
 
-    /// How many of these would not be served with one owner less.
+    /// The number of under-replicated partitions that one more failure would make unavailable.
     fn on_the_edge(&self, facts: &Facts) -> u64 {
         self.short().filter(|partition| partition.live() <= needed(facts, partition, self.demand)).count()
             as u64
     }
 
-    /// R and W, and whether only owners count.
+    /// Formats N, R, W and strictness.
     fn numbers(&self, facts: &Facts) -> String {
         let Demand { r, w, strict } = self.demand;
         format!("N={} R={r} W={w}{}", facts.quorum.n(), if strict { ", strict" } else { "" })
@@ -64,7 +64,7 @@ fn needed(facts: &Facts, partition: &PartitionHealth, demand: Demand) -> usize {
     r.max(w).into()
 }
 
-/// How many partitions lack only this node for their quorum.
+/// For each missing node, the number of partitions that would regain quorum if it returned.
 pub(super) fn regained(facts: &Facts) -> BTreeMap<NodeId, u64> {
     let (demand, mut regained) = (facts.demand(), BTreeMap::new());
     for partition in facts.partitions(demand).iter().filter(|partition| partition.is_unavailable()) {
@@ -105,7 +105,7 @@ fn no_quorum(facts: &Facts, asked: &Asked<'_>) -> Diagnosis {
         .advise(remedy(&lost))
 }
 
-/// What brings the quorum back.
+/// Advice for restoring quorum.
 fn remedy(lost: &[&PartitionHealth]) -> &'static str {
     let is_missing = lost.iter().any(|partition| !partition.missing.is_empty());
     let is_full =
@@ -123,7 +123,8 @@ fn remedy(lost: &[&PartitionHealth]) -> &'static str {
     }
 }
 
-/// Owners are the same for every bucket: it is said once, with what it means for those that ask for more than others.
+/// Reports under-replication once, since buckets share their owners, with a line for each bucket whose own
+/// quorums are at risk.
 fn short(facts: &Facts, all: &Asked<'_>, buckets: &[Asked<'_>], findings: &mut Vec<Diagnosis>) {
     let short: Vec<&PartitionHealth> = all.short().collect();
     let Some(worst) = short.iter().min_by_key(|partition| partition.live()) else { return };
@@ -147,7 +148,7 @@ fn short(facts: &Facts, all: &Asked<'_>, buckets: &[Asked<'_>], findings: &mut V
     findings.push(finding.shown_by(format!("missing: {}", missing(facts, &short))));
 }
 
-/// Who is missing in any of them, or is there and lost its copy or takes no writes.
+/// Lists the owners of these partitions that are down, rebuilding or rejecting writes.
 fn missing(facts: &Facts, partitions: &[&PartitionHealth]) -> String {
     let of = |who: fn(&PartitionHealth) -> &Vec<NodeId>| -> BTreeSet<NodeId> {
         partitions.iter().flat_map(|partition| who(partition)).copied().collect()
@@ -165,7 +166,7 @@ fn few_numbers(partitions: &[PartitionId]) -> String {
     few(&partitions.iter().map(|partition| partition.0).collect::<Vec<_>>())
 }
 
-/// R+W<=N: a read may miss the newest write, though nothing is down.
+/// With R+W<=N, a read may miss the latest write even if all nodes are up.
 fn overlap(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let of = |whose: String, quorum: Quorum, command: String| {
         let what = format!("{whose} has {quorum}: reads may miss the newest write");

@@ -5,31 +5,31 @@ use shared::wire::vitals::Machine;
 use super::viewpoint::Viewpoint;
 use crate::shell::{printable, quoted};
 
-/// One command.
+/// One command of a fix.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step {
-    /// The arguments of `dynamo-ctl`, as a shell takes them.
+    /// Shell-quoted arguments for `dynamo-ctl`.
     Ctl(String),
-    /// A line for a person to type. It has words that a node supplied, so no tool runs it.
+    /// A shell command for an operator. It contains text that a node supplied, so tools never run it.
     Shell {
-        /// On which machine; `None`: this one.
+        /// The host to run it on. `None` is the local host.
         host: Option<String>,
-        /// The line.
+        /// The command line.
         line: String,
     },
 }
 
-/// What running the [`Step::Ctl`] steps of a finding puts at stake.
+/// The risk of running the [`Step::Ctl`] steps of a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Risk {
-    /// They can be taken back, or change no data; the words say what they cost.
+    /// The steps can be undone, or change no data. The text describes their cost.
     Reversible(&'static str),
-    /// They cannot be taken back; the words say what is lost.
+    /// The steps cannot be undone. The text describes what is lost.
     Irreversible(&'static str),
 }
 
 impl Step {
-    /// As it is typed. `ctl` is how a command for this cluster begins.
+    /// The full command line. `ctl` is the `dynamo-ctl` invocation for this cluster.
     pub fn line(&self, ctl: &str) -> String {
         match self {
             Self::Ctl(arguments) => format!("{ctl} {arguments}"),
@@ -37,7 +37,7 @@ impl Step {
         }
     }
 
-    /// The machine on which it is typed, unless that is this one.
+    /// The host to run the command on. `None` is the local host.
     pub fn host(&self) -> Option<&str> {
         match self {
             Self::Ctl(_) => None,
@@ -45,7 +45,7 @@ impl Step {
         }
     }
 
-    /// Behind a prompt that names the machine.
+    /// The command line, prefixed by a shell prompt with the host name.
     pub fn prompted(&self, ctl: &str) -> String {
         format!("{}$ {}", self.host().unwrap_or_default(), self.line(ctl))
     }
@@ -55,7 +55,7 @@ impl Step {
     }
 }
 
-/// The line that starts a node.
+/// The shell command that starts a node.
 pub(super) fn start(machine: &Machine) -> Option<String> {
     let words: Vec<String> = machine
         .start
@@ -66,19 +66,20 @@ pub(super) fn start(machine: &Machine) -> Option<String> {
     machine.unit.as_ref().map(|unit| format!("sudo systemctl restart {}", quoted(unit))).or(by_hand)
 }
 
-/// The line that brings back a node that is silent: from afar, a frozen process looks like a dead one.
+/// The shell command that resumes or restarts an unresponsive node. Remotely, a suspended process looks like
+/// a dead one.
 pub(super) fn revive(machine: &Machine) -> Option<String> {
     let start = start(machine)?;
     let may_run = machine.unit.is_none() && machine.last_words.is_none();
     Some(if may_run { format!("kill -CONT {} || {start}", machine.pid) } else { start })
 }
 
-/// The line that has a node use a new certificate.
+/// The shell command that makes a node load a new certificate.
 pub(super) fn reload(machine: &Machine, is_running: bool) -> Option<String> {
     match &machine.unit {
         Some(unit) => Some(format!("sudo systemctl reload-or-restart {}", quoted(unit))),
         None if is_running => Some(format!("kill -HUP {}", machine.pid)),
-        // Its number may be another process's by now, which a hang-up would end.
+        // The pid may have been reused, and SIGHUP would kill that process.
         None if machine.last_words.is_none() => Some(format!(
             "grep -qs dynamo /proc/{0}/comm && kill -HUP {0} || {1}",
             machine.pid,

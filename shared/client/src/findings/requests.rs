@@ -9,10 +9,10 @@ use shared::wire::clients::{ClientErrors, Credential, Port, code};
 
 use super::{Check, Details, Diagnosis, Severity, count, few, reaches, time};
 
-/// The share of `busy` responses from which they are a warning.
+/// `busy` responses are a warning once they reach this share of all requests.
 const OVERLOAD_PERMILLE: u64 = 5;
 
-/// Where an error is reported.
+/// Selects the finding that reports an error.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Class {
     Unauthenticated,

@@ -58,7 +58,7 @@ fn node(number: u64) -> NodeFacts {
     }
 }
 
-/// All is well.
+/// The facts of a healthy cluster.
 pub(super) fn facts() -> Facts {
     let owners = |first: u64| (0..3).map(|step| NodeId((first + step) % 4 + 1)).collect();
     Facts {
@@ -87,7 +87,7 @@ pub(super) fn facts() -> Facts {
     }
 }
 
-/// An operation under way.
+/// A running ring change.
 pub(super) fn operation() -> Operation {
     Operation {
         id: OperationId(1),
@@ -107,12 +107,12 @@ pub(super) fn operation() -> Operation {
     }
 }
 
-/// What the node of that number says, counted from one.
+/// The report of a node. Numbers start at 1.
 pub(super) fn told(facts: &mut Facts, number: usize) -> &mut SelfReport {
     facts.nodes[number - 1].told.as_mut().unwrap()
 }
 
-/// The node of that number answers nobody any more.
+/// Makes a node unreachable for the observer and all its peers.
 pub(super) fn dies(facts: &mut Facts, number: usize) {
     facts.nodes[number - 1].told = Err("no answer".into());
     let peers = facts.nodes.iter_mut().flat_map(|node| &mut node.told).flat_map(|told| &mut told.peers);
@@ -124,7 +124,7 @@ pub(super) fn findings(facts: &Facts) -> Vec<Diagnosis> {
     super::causes::ordered(super::unordered(facts, &Details::new(&Criteria::from(&facts.thresholds))))
 }
 
-/// The only finding of that code.
+/// Returns the finding with this code, asserting that there is exactly one.
 pub(super) fn only(facts: &Facts, code: &str) -> Diagnosis {
     let mut found: Vec<Diagnosis> =
         findings(facts).into_iter().filter(|finding| finding.code.as_str() == code).collect();
@@ -132,7 +132,7 @@ pub(super) fn only(facts: &Facts, code: &str) -> Diagnosis {
     found.remove(0)
 }
 
-/// Whether nothing of that code is found.
+/// Whether no finding has this code.
 pub(super) fn none(facts: &Facts, code: &str) -> bool {
     findings(facts).iter().all(|finding| finding.code.as_str() != code)
 }

@@ -7,7 +7,7 @@ use shared::wire::conflict::{Cause, Conflict};
 
 use super::{Check, Diagnosis, Facts, Risk, Severity, Step, count, typed};
 
-/// A key is reported from half its limit on, but not below this.
+/// A key is reported at half its sibling limit, but not below this count.
 const SIBLINGS_LEAST: u32 = 8;
 
 fn reported_from(limit: u32) -> u32 {

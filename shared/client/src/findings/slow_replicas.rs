@@ -13,7 +13,7 @@ use crate::zones::Topology;
 /// A replica's median response time.
 struct Median {
     node: NodeId,
-    /// Without the distance.
+    /// Excludes the round trip between zones.
     us: u32,
     responses: u64,
     /// The delay that the links to it can explain; zero if it was measured only from its own zone.

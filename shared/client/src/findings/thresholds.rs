@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize, Serializer};
 use super::units::Unit;
 use crate::near::near_text;
 
-/// One of the thresholds.
+/// The definition of one threshold.
 #[derive(Debug)]
 pub struct Knob {
     /// The name used on the command line and in the profiles file.
@@ -44,7 +44,7 @@ macro_rules! threshold_struct {
             pub const KNOBS: &'static [Knob] =
                 &[$(Knob { name: $name, unit: Unit::$unit, default: $default, about: $about },)+];
 
-            /// The value of the threshold of that name.
+            /// Looks up a threshold's value by name.
             pub fn get(&self, name: &str) -> Option<u64> {
                 match name { $($name => Some(self.$field),)+ _ => None }
             }
@@ -181,7 +181,7 @@ impl Knob {
         })
     }
 
-    /// The same threshold with another value.
+    /// Parses an override for this threshold.
     fn adjusted(&'static self, text: &str) -> Result<Adjustment, NotAThreshold> {
         let wrong = |reason| NotAThreshold::Value { name: self.name, text: text.to_owned(), reason };
         Ok(Adjustment { knob: self, value: self.unit.parse(text).map_err(wrong)? })
@@ -191,25 +191,25 @@ impl Knob {
 /// An invalid threshold override.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotAThreshold {
-    /// There is none of that name.
+    /// No threshold has this name.
     #[error("unknown threshold `{name}`{}", meant(.near.as_deref()))]
     Unknown {
-        /// What was typed.
+        /// The name as given.
         name: String,
-        /// The one that looks most like it.
+        /// The most similar threshold name.
         near: Option<String>,
     },
     /// The value is invalid.
     #[error("invalid value `{text}` for {name}: {reason}")]
     Value {
-        /// Which threshold.
+        /// The threshold's name.
         name: &'static str,
-        /// What was typed.
+        /// The value as given.
         text: String,
         /// The expected form.
         reason: String,
     },
-    /// It is not NAME=VALUE.
+    /// The input does not have the form `NAME=VALUE`.
     #[error("`{0}` is not NAME=VALUE, such as hints-age=10m")]
     NoPair(String),
 }
@@ -221,16 +221,16 @@ fn meant(near: Option<&str>) -> String {
 /// An override of one threshold.
 #[derive(Debug, Clone, Copy)]
 pub struct Adjustment {
-    /// Which.
+    /// The threshold to override.
     pub knob: &'static Knob,
-    /// Its value, in the unit's base.
+    /// The new value, in the base unit.
     pub value: u64,
 }
 
 impl FromStr for Adjustment {
     type Err = NotAThreshold;
 
-    /// `hints-age=10m`
+    /// Parses `NAME=VALUE`, such as `hints-age=10m`.
     fn from_str(text: &str) -> Result<Self, NotAThreshold> {
         let (name, value) = text.split_once('=').ok_or_else(|| NotAThreshold::NoPair(text.to_owned()))?;
         Knob::named(name.trim())?.adjusted(value.trim())
@@ -281,7 +281,7 @@ impl<'de> Deserialize<'de> for Adjustments {
     }
 }
 
-/// Reads a table: every key and every value for itself, so that a mistake is told with its own line.
+/// Deserializes each key and value separately, so that an error points to the right line.
 struct Table;
 
 impl<'de> Visitor<'de> for Table {
@@ -310,7 +310,7 @@ impl<'de> DeserializeSeed<'de> for KeySeed {
     }
 }
 
-/// A text as on the command line, or a bare number where the unit needs no more.
+/// Accepts a string in command-line syntax, or a bare number if the unit needs no suffix.
 struct ValueSeed(&'static Knob);
 
 impl<'de> DeserializeSeed<'de> for ValueSeed {

@@ -2,20 +2,20 @@
 
 use shared::quantity::{self, NotADuration, NotASize};
 
-/// What a threshold is counted in.
+/// The unit of a threshold.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Unit {
     /// Time, in milliseconds: `500ms`, `1h30m`.
     Time,
     /// Bytes: `64MiB`.
     Bytes,
-    /// A part of something, in thousandths: `20%`.
+    /// A percentage, stored in thousandths: `20%`.
     Share,
     /// A factor, in thousandths: `1.3x`.
     Times,
-    /// Things: `100`.
+    /// A plain count: `100`.
     Count,
-    /// Things a second: `50/s`.
+    /// A rate per second: `50/s`.
     Rate,
 }
 
@@ -25,7 +25,7 @@ const SIZES: [(&str, u64); 5] =
     [("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10), ("B", 1)];
 
 impl Unit {
-    /// What is wanted, in words.
+    /// Describes the expected syntax, for error messages.
     pub fn wanted(self) -> &'static str {
         match self {
             Self::Time => "expected a duration such as 500ms, 30s, 10m, 12h or 7d",
@@ -37,7 +37,7 @@ impl Unit {
         }
     }
 
-    /// What its numbers count, in one word.
+    /// The name of the base unit.
     pub fn base(self) -> &'static str {
         match self {
             Self::Time => "ms",
@@ -48,7 +48,7 @@ impl Unit {
         }
     }
 
-    /// What a text stands for, in this unit's base; or what is wanted instead.
+    /// Parses a value into the base unit. The error describes the expected syntax.
     pub fn parse(self, text: &str) -> Result<u64, String> {
         let value = match self {
             Self::Time => match quantity::milliseconds(text) {
@@ -69,7 +69,7 @@ impl Unit {
         value.ok_or_else(|| self.wanted().to_owned())
     }
 
-    /// The same as it is typed.
+    /// Formats a value in the syntax that [`Self::parse`] accepts.
     pub fn text(self, value: u64) -> String {
         match self {
             Self::Time => largest(value, &TIMES),
@@ -82,12 +82,12 @@ impl Unit {
     }
 }
 
-/// Digits and nothing else: no sign, no blank.
+/// Parses digits only, without a sign or whitespace.
 fn whole(text: &str) -> Option<u64> {
     if text.bytes().all(|byte| byte.is_ascii_digit()) { text.parse().ok() } else { None }
 }
 
-/// `1.3` is 1300; what is finer than a thousandth is refused.
+/// Parses `1.3` as 1300. Rejects more than three decimal places.
 fn thousandths(text: &str) -> Option<u64> {
     let (before, behind) = text.split_once('.').unwrap_or((text, "0"));
     if before.is_empty() || behind.is_empty() || behind.len() > 3 {
@@ -97,7 +97,7 @@ fn thousandths(text: &str) -> Option<u64> {
     whole(before)?.checked_mul(1_000)?.checked_add(behind)
 }
 
-/// In the largest unit that divides it.
+/// Formats a value in the largest unit that divides it exactly.
 fn largest(value: u64, units: &[(&str, u64)]) -> String {
     let fits = |(_, factor): &&(&str, u64)| value >= *factor && value.is_multiple_of(*factor);
     match units.iter().find(fits) {
@@ -106,7 +106,7 @@ fn largest(value: u64, units: &[(&str, u64)]) -> String {
     }
 }
 
-/// A number of parts as a decimal fraction without needless zeros.
+/// Formats `value / parts` as a decimal without trailing zeros.
 fn decimal(value: u64, parts: u64) -> String {
     let (before, behind) = (value / parts, value % parts);
     if behind == 0 {

@@ -14,30 +14,31 @@ use crate::acquaintances::LastSeen;
 use crate::profile::{Pair, Profile};
 use crate::shell::quoted;
 
-/// How many entries of the working directory are searched for certificates of nodes.
+/// Maximum number of entries in the working directory to search for node certificates.
 const ENTRIES_MAX: usize = 1_000;
 
-/// From where a cluster is looked at.
+/// The local state of the host that runs the diagnosis.
 #[derive(Debug, Clone, Default)]
 pub struct Viewpoint {
     /// This machine's host name.
     pub host: String,
     /// How far the observer's time zone is ahead of UTC.
     pub utc_offset_s: i32,
-    /// The folder with the authority's key, if it was found here.
+    /// The directory with the CA key, if one was found locally.
     pub authority_dir: Option<PathBuf>,
     /// The certificates of the profile.
     pub certificates: Vec<CertificateFacts>,
-    /// The authorities that the profile believes.
+    /// The CAs that the profile trusts.
     pub authorities: Vec<AuthorityFacts>,
-    /// Certificates of nodes in the working directory, where `cert issue --out NAME` leaves them.
+    /// Node certificates in the working directory, where `cert issue --out NAME` writes them.
     pub issued: BTreeMap<NodeId, (PathBuf, CertificateSummary)>,
-    /// The members as they were last seen from here.
+    /// Member details from the peer cache.
     pub last_seen: Vec<LastSeen>,
 }
 
 impl Viewpoint {
-    /// Reads the files of a profile. One that cannot be read is complained of where it is used.
+    /// Reads a profile's certificates. Unreadable files are skipped, since the code that uses them reports
+    /// the error.
     pub fn read(name: &Name, profile: &Profile, utc_offset_s: i32) -> Self {
         let roles = [("admin", &profile.admin), ("operator", &profile.operator), ("client", &profile.client)];
         let own = |(role, pair): (&str, &Option<Pair>)| {
@@ -72,12 +73,13 @@ impl Viewpoint {
         }
     }
 
-    /// The authority's folder as a word of a command, or a placeholder that looks like one.
+    /// The CA directory as a shell argument, or the placeholder `CA_DIR`.
     pub fn authority_word(&self) -> String {
         self.authority_dir.as_ref().map_or_else(|| "CA_DIR".to_owned(), |dir| quoted(&dir.to_string_lossy()))
     }
 
-    /// A moment as the observer's clock shows it; with its date if that is long before `now_ms`.
+    /// Formats a time in the observer's time zone. Includes the date if it is at least 12 hours from
+    /// `now_ms`.
     pub fn clock_time(&self, at_ms: u64, now_ms: u64) -> String {
         let local_ms = at_ms.saturating_add_signed(i64::from(self.utc_offset_s) * 1000);
         let seconds = local_ms / 1000;
@@ -95,7 +97,7 @@ pub fn host_name() -> String {
     fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default().trim().to_owned()
 }
 
-/// What findings need of a certificate.
+/// Extracts the certificate fields that the checks use.
 pub fn summary(identity: &Identity) -> CertificateSummary {
     CertificateSummary {
         serial: identity.serial.clone(),

@@ -7,7 +7,7 @@ use shared::wire::repair::TaskKind;
 use super::facts::Facts;
 use super::{Check, Details, Diagnosis, Risk, Severity, count, few};
 
-/// An operation that has taken a step within this time moves on, whoever is missing.
+/// An operation that advanced this recently is not stalled, even if a node is down.
 const STEP_MS: u64 = 3_000;
 
 pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
@@ -72,19 +72,18 @@ fn operation(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>
     }
 }
 
-/// Every step of an operation is a version of the declared state.
+/// The time of the operation's last step. Each step creates a metadata version.
 fn stepped_ms(facts: &Facts) -> Option<u64> {
     facts.told().filter_map(|(_, told)| Some(told.vitals.as_ref()?.adopted_ms)).max()
 }
 
 fn is_moving(facts: &Facts) -> bool {
-    // A node that was missing is given the same time to get going again.
+    // A node that has just recovered gets the same grace period.
     let returns = facts.told().flat_map(|(_, told)| told.episodes()).filter_map(|episode| episode.until_ms);
     returns.chain(stepped_ms(facts)).any(|at_ms| facts.now_ms.saturating_sub(at_ms) < STEP_MS)
         || facts.told().any(|(_, told)| told.recent.sum.counters.transferred_records > 0)
 }
 
-/// How far it is.
 fn done(operation: &Operation) -> String {
     format!("{} of {} partitions handed off", operation.handed_over + operation.settled, operation.partitions)
 }

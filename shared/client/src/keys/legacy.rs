@@ -19,7 +19,7 @@ use crate::error::ClientError;
 use crate::request::call::{Completed, failed};
 use crate::request::route::{self, Candidate};
 
-/// After a partition with at most so many keys, so many more partitions are listed in parallel.
+/// After a partition with at most this many keys, the next `PARTITIONS_AT_ONCE` are listed in parallel.
 const SMALL_PARTITION_KEYS: usize = 1_024;
 const PARTITIONS_AT_ONCE: usize = 32;
 
@@ -55,7 +55,7 @@ impl Client {
         Ok(ScanPage::new(keys, (until < scan.last).then(|| Token(until.0 + 1))))
     }
 
-    /// The union of R owners' pages, as far as all of them reach.
+    /// The union of R owners' pages, up to the last token that all of them cover.
     async fn union(
         self,
         scan: Scan,

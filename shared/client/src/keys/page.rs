@@ -14,16 +14,17 @@ use crate::error::{ClientError, Trouble};
 use crate::request::call::{Completed, failed};
 use crate::request::route::Candidate;
 
-/// How long what one page has learned about the cluster applies to later ones.
+/// How long the entries of a [`ScanMemory`] stay valid.
 const REMEMBERED_FOR: Duration = Duration::from_secs(10);
 
 /// The longest pause between two attempts.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
-/// Keeps a listing from paying for the same discovery in each of a thousand partitions.
+/// Cluster conditions that a scan has detected, cached so that it need not rediscover them for every
+/// partition.
 #[derive(Debug, Default)]
 pub(crate) struct ScanMemory {
-    /// A page has failed in spite of retries. Others then get one attempt, without the nodes that were silent.
+    /// A page failed despite retries. Later pages then get one attempt, and skip the nodes that timed out.
     outage: Recent,
     /// Only nodes before protocol 3 could list.
     legacy: Recent,
@@ -114,7 +115,7 @@ impl Client {
         }
     }
 
-    /// Whom to ask for a page that starts at a token.
+    /// The candidate coordinators for a page that starts at `first`.
     pub(super) fn coordinators(&self, first: Token) -> Result<Vec<Candidate>, ClientError> {
         let map = self.map();
         let partition = map.partitions.of(first);
@@ -127,7 +128,7 @@ impl Client {
         Ok(nodes)
     }
 
-    /// During an outage, leaves out the nodes that a listing has just waited for in vain.
+    /// During an outage, removes the nodes on which a scan has just timed out.
     pub(super) fn worth_asking(
         &self,
         mut nodes: Vec<Candidate>,
@@ -145,7 +146,7 @@ impl Client {
     }
 }
 
-/// Whether the cluster may be able to answer later.
+/// Whether a later retry may succeed.
 pub(super) fn is_transient(error: &ClientError) -> bool {
     match error {
         ClientError::Failed { failure, .. } => {
@@ -156,7 +157,7 @@ pub(super) fn is_transient(error: &ClientError) -> bool {
     }
 }
 
-/// A scan is refused only where a node is too old for it.
+/// Whether a node was too old for the request, which is the only reason for refusing a scan.
 pub(super) fn met_old_node(error: &ClientError) -> bool {
     let ClientError::Failed { attempts, .. } = error else { return false };
     attempts.0.iter().any(|attempt| matches!(attempt.trouble, Trouble::Failure(Failure::Refused { .. })))

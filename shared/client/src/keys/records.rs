@@ -30,7 +30,7 @@ pub struct Record {
     pub bucket: BucketId,
     /// The key.
     pub key: Key,
-    /// What [`Client::get_any`] would return, so a set or a map is encoded.
+    /// The result that [`Client::get_any`] would return. A set or a map is in its encoded form.
     pub got: Result<Got, ClientError>,
 }
 

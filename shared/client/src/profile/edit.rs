@@ -9,7 +9,7 @@ use super::{Contents, Pair, Profile};
 
 const MARK: &str = "\u{feff}";
 
-/// The text of the file with what has become different since it was read.
+/// Applies the differences between `before` and `after` to the file's text.
 pub(super) fn changed(text: &str, before: &Contents, after: &Contents) -> Result<String, TomlError> {
     let is_gone = before.current.is_some() && after.current.is_none();
     let mut document: DocumentMut = if is_gone { without(text, "current")?.parse()? } else { text.parse()? };
@@ -46,7 +46,8 @@ pub(super) fn changed(text: &str, before: &Contents, after: &Contents) -> Result
     Ok(document.to_string())
 }
 
-/// The text without the line of a key. Taken out of the document, it would take the comments above it along.
+/// Removes a key's line from the text. Removing it from the parsed document would also drop the comments
+/// above it.
 fn without(text: &str, key: &str) -> Result<String, TomlError> {
     let document = Document::parse(text)?;
     let place = document.get_key_value(key).and_then(|(key, _)| key.span()).map(|span| span.start);
@@ -57,7 +58,7 @@ fn without(text: &str, key: &str) -> Result<String, TomlError> {
     Ok([before, behind].concat())
 }
 
-/// Sets what differs from what the table said before.
+/// Writes only the fields that changed.
 fn write(table: &mut dyn TableLike, before: Option<&Profile>, after: &Profile) {
     if before.is_none_or(|before| before.addresses != after.addresses) {
         set(table, "addresses", Value::Array(after.addresses.iter().collect::<Array>()));
@@ -84,7 +85,7 @@ fn write(table: &mut dyn TableLike, before: Option<&Profile>, after: &Profile) {
 }
 
 fn write_pair(table: &mut dyn TableLike, key: &str, pair: &Pair) {
-    // It may be a table with a heading of its own.
+    // Keep an existing table, which may have its own header.
     if table.get(key).is_none() {
         table.insert(key, Item::Value(Value::InlineTable(InlineTable::new())));
     }
@@ -98,7 +99,7 @@ fn path(path: &Path) -> Value {
     path.to_string_lossy().into_owned().into()
 }
 
-/// Gives a key another value; what stands around it stays.
+/// Sets a value, preserving the whitespace and comments around it.
 fn set(table: &mut dyn TableLike, key: &str, mut value: Value) {
     match table.get_mut(key).and_then(Item::as_value_mut) {
         Some(there) => {
@@ -109,7 +110,7 @@ fn set(table: &mut dyn TableLike, key: &str, mut value: Value) {
     }
 }
 
-/// The text with the mark and the line ends that the file has so far.
+/// Applies the existing file's byte order mark and line endings to `text`.
 pub(super) fn as_it_was_saved(file: &Path, text: String) -> String {
     let before = fs::read(file).unwrap_or_default();
     let has_windows_line_ends = before.windows(2).any(|pair| pair == b"\r\n");

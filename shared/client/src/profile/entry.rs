@@ -1,4 +1,4 @@
-//! One profile's table in the file, which has more keys than the public [`Profile`] can gain.
+//! One profile's table in the file. It has keys that [`Profile`] cannot gain without breaking the public API.
 
 use std::path::PathBuf;
 

@@ -22,7 +22,6 @@ const WAY_BACK_MAX: Duration = Duration::from_millis(100);
 
 pub(super) type Ended = Result<Response, Trouble>;
 
-/// An attempt that has not ended.
 pub(super) struct InFlight {
     pub(super) candidate: Candidate,
     pub(super) response: Pin<Box<dyn Future<Output = Ended> + Send + Sync>>,
@@ -35,7 +34,6 @@ pub(super) struct InFlight {
     heard: Option<(u64, Instant)>,
 }
 
-/// A request that has been sent.
 #[derive(Debug)]
 pub(super) struct Sent {
     connection: Connection,
@@ -79,7 +77,8 @@ impl InFlight {
     }
 }
 
-/// In a task of its own, so that the request leaves even if its caller is busy with something else by then.
+/// Runs in its own task, so that the request is sent even if the caller is not polling when the connection
+/// opens.
 pub(super) async fn dial_and_attempt(
     pool: Pool,
     address: SocketAddr,
@@ -97,7 +96,7 @@ pub(super) async fn dial_and_attempt(
     ended.unwrap_or_else(|error| Err(Trouble::Strange(error.to_string())))
 }
 
-/// Asks one node, and waits until it answers or the link is lost.
+/// Sends a request to one node, and waits until it responds or the connection is lost.
 async fn attempt(
     connection: Connection,
     mut request: Request,

@@ -37,7 +37,7 @@ use crate::settings::{AttemptTimeouts, Settings};
 /// A read in a linearizable bucket takes two round trips between zones: to the proposer, and from there to a majority.
 const HEDGE_ROUND_TRIPS: u32 = 3;
 
-/// The longest pause that an overloaded node is granted.
+/// The cap on the retry delay that an overloaded node can request.
 const OVERLOAD_PAUSE_MAX: Duration = Duration::from_secs(1);
 
 const UPDATES_NEED_UPGRADE: &str = "conditional writes, counters, sets and maps need release 0.3; nothing was \
@@ -66,9 +66,9 @@ pub(crate) struct Call {
     pub(crate) sent_ms: u64,
     pub(crate) verb: Verb,
     pub(crate) options: Options,
-    /// Where its key lies, if it is a put that nobody makes again when this call is over.
+    /// The key's token, if this is a put that will not be resent after this call.
     pub(crate) writes_at: Option<Token>,
-    /// How often the candidates are gone through.
+    /// Maximum number of passes over the candidates.
     pub(crate) rounds_max: u32,
     /// The version of the client's map, which knows the request's bucket.
     pub(crate) map_version: u64,
@@ -100,7 +100,6 @@ pub(crate) struct Completed {
 }
 
 impl Dispatcher {
-    /// One that knows nothing of any node yet.
     pub(crate) fn new(pool: Pool, settings: Settings) -> Self {
         let (gets, puts) = (Latencies::default(), Latencies::default());
         let (detector, distances, throttle, scans, clock, sent_once, last_updates) = Default::default();
@@ -128,7 +127,7 @@ impl Dispatcher {
         act(self.sent_once.lock().unwrap_or_else(PoisonError::into_inner).entry(node).or_default())
     }
 
-    /// How fast nodes answer requests of this kind, if that is kept.
+    /// The latency statistics for this kind of request, if tracked.
     pub(crate) fn latencies(&self, verb: &Verb) -> Option<&Latencies> {
         match verb {
             Verb::Get(_) => Some(&self.gets),
@@ -137,7 +136,6 @@ impl Dispatcher {
         }
     }
 
-    /// Runs a call.
     pub(crate) async fn run(
         &self,
         call: &Call,
@@ -145,15 +143,15 @@ impl Dispatcher {
         deadline: Instant,
     ) -> Result<Completed, ClientError> {
         let mut state = CallState::new(self, call, self.in_order(&call.verb, candidates), deadline);
-        // Not by way of the timer, which would add up to a millisecond.
+        // Start the first attempt directly, because the timer would add up to a millisecond.
         if state.wants_another() {
             state.ask_another();
         }
-        // Reads only: a hedged write would be minted twice.
+        // Hedge only reads: a hedged write would create two versions.
         let is_read = matches!(call.verb, Verb::Get(_));
         let now = Instant::now();
         let late_after = is_read.then(|| self.gets.late_after(&state.candidates)).flatten();
-        // Most reads may be answered within one zone. That does not make one late that has to cross zones.
+        // The estimate may reflect mostly local reads, so allow for a read that has to cross zones.
         let late_after =
             late_after.map(|late_after| late_after.max(self.distances.farthest() * HEDGE_ROUND_TRIPS));
         let mut hedge_at = late_after.map(|late_after| now + late_after).filter(|at| *at < deadline);
@@ -185,7 +183,7 @@ impl Dispatcher {
         }
     }
 
-    /// The timeouts of one attempt, with so much time left.
+    /// The timeouts of one attempt, given the time left until the deadline.
     pub(crate) fn timeouts(&self, left: Duration) -> AttemptTimeouts {
         self.settings.timeouts(left, self.distances.round_trip())
     }
@@ -198,12 +196,12 @@ impl Dispatcher {
         }
     }
 
-    /// The same candidates, those that failed lately last.
+    /// Sorts recently failed nodes last, and probes the suspected ones.
     pub(crate) fn in_order(&self, verb: &Verb, mut candidates: Vec<Candidate>) -> Vec<Candidate> {
         let (now, detector) = (Instant::now(), &self.detector);
         let avoids_suspects = matches!(verb, Verb::Get(_) | Verb::Put(_) | Verb::Batch(_) | Verb::Update(_));
-        // Who is only overloaded answers at once, so it comes before who may not answer at all. And one late read is enough for a
-        // suspicion, so who has been suspected longest comes last.
+        // An overloaded node responds immediately, so it sorts before a suspected one. A single late read
+        // causes a suspicion, so the node that has been suspected longest sorts last.
         candidates.sort_by_cached_key(|node| {
             let suspected_since = detector.suspected_since(node.address).filter(|_| avoids_suspects);
             (suspected_since.map(Reverse), detector.avoids(node.address, now))
@@ -232,29 +230,28 @@ impl Dispatcher {
     }
 }
 
-/// A call while it runs.
 struct CallState<'a> {
     dispatcher: &'a Dispatcher,
     call: &'a Call,
     candidates: Vec<Candidate>,
     deadline: Instant,
-    /// Who is still to be asked in this round.
+    /// The candidates not yet tried in this round.
     ahead: VecDeque<Candidate>,
-    /// Nobody is asked before this.
+    /// The earliest time for the next attempt.
     next_at: Instant,
-    /// Counted from 1.
+    /// Starts at 1.
     round: u32,
-    /// Whether anybody answered or was at least asked in this round.
+    /// Whether a request was sent to any node in this round.
     reached: bool,
     /// Nodes whose connection attempt failed. A retry would only wait for the same handshake.
     unreachable: BTreeSet<SocketAddr>,
-    /// Who was asked last.
+    /// The target of the most recent attempt.
     latest: Option<SocketAddr>,
     open_attempts: Vec<InFlight>,
     failed_attempts: Vec<Attempt>,
     /// Whether any attempt may have been applied.
     maybe_done: bool,
-    /// The pause that a node asked for in this round, because it is overloaded.
+    /// The retry delay that an overloaded node requested in this round.
     overloaded: Option<Duration>,
 }
 
@@ -283,7 +280,7 @@ impl<'a> CallState<'a> {
         }
     }
 
-    /// Whether there is anybody to ask, in this round or in another one.
+    /// Whether a candidate remains, in this round or a later one.
     fn wants_another(&self) -> bool {
         !self.ahead.is_empty() || self.has_next_round() && self.to_ask_again().next().is_some()
     }
@@ -328,7 +325,7 @@ impl<'a> CallState<'a> {
         self.open_attempts.push(InFlight::start(pool, candidate, request, timeouts, (now, self.deadline)));
     }
 
-    /// How long the node has for it is known only when it leaves.
+    /// Builds the request. Its timeout is filled in when it is sent.
     fn request_for(&self, node: SocketAddr) -> Request {
         let Call { id, sent_ms, ref verb, options, writes_at, .. } = *self.call;
         let sent_once = writes_at.map(|token| self.dispatcher.with_sent_once(node, |puts| puts.take(token)));
@@ -337,7 +334,7 @@ impl<'a> CallState<'a> {
         request
     }
 
-    /// Drives the attempts, and takes out one that has ended.
+    /// Polls the open attempts, and removes the first that has finished.
     fn poll_attempts(&mut self, cx: &mut Context<'_>) -> Poll<(InFlight, Ended)> {
         for (at, in_flight) in self.open_attempts.iter_mut().enumerate() {
             if let Poll::Ready(went) = in_flight.response.as_mut().poll(cx) {
@@ -361,24 +358,26 @@ impl<'a> CallState<'a> {
         }
     }
 
-    /// A node is overloaded. Another may not be; if a second one is, this client sends too much.
+    /// Handles an overload response. One overloaded node is only avoided; a second means that this client
+    /// must slow down.
     fn back_off(&mut self, candidate: &Candidate, pause: Duration) {
         let (now, pause) = (Instant::now(), pause.min(OVERLOAD_PAUSE_MAX));
         self.dispatcher.detector.spare(candidate.address, now + pause);
-        // The pause is shorter than the wait for a node that is away.
+        // Waiting for the retry delay is faster than timing out on a suspected node.
         self.ahead.retain(|next| !self.dispatcher.detector.suspects(next.address));
         if self.overloaded.replace(pause).is_some() || self.ahead.is_empty() {
             self.dispatcher.throttle.shrink(&candidate.name, pause, now);
         }
     }
 
-    /// After the last candidate the first again, after a pause.
+    /// Schedules another pass over the candidates, after a back-off.
     fn next_round(&mut self, now: Instant) {
         self.ahead = self.to_ask_again().cloned().collect();
         self.round += 1;
         self.reached = false;
         let pause = self.dispatcher.settings.pause_before(self.round);
-        // Spread by the request's random id, so that those who were refused together do not come back together.
+        // Derive jitter from the random request id, so that requests that were rejected together do not retry
+        // together.
         let per_mille = u32::try_from(self.call.id.0 % 1_000).unwrap_or_default();
         let spread = pause.min(OVERLOAD_PAUSE_MAX) * per_mille / 1_000;
         self.next_at = now + self.overloaded.take().map_or(pause, |asked| asked + spread);

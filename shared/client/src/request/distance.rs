@@ -20,7 +20,7 @@ use tokio::time::Instant;
 
 use crate::request::route::Candidate;
 
-/// Zones that are less than this farther away than the nearest count as equally near.
+/// Zones within this round-trip time of the nearest count as equally near.
 const NEAR: Duration = Duration::from_micros(FAR_RTT_US);
 
 const MEASURE_EVERY: Duration = Duration::from_secs(30);
@@ -32,10 +32,11 @@ const PROBES_PER_ZONE: usize = 3;
 const PROBE_BYTES: usize = 16;
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// A node that has just started, or runs an older release, reports no distance. That is ignored if another did this recently.
+/// A node that has just started, or runs an older release, reports a distance of zero. That is ignored for
+/// this long after a non-zero report.
 const REPORT_VALID_FOR: Duration = Duration::from_secs(10);
 
-/// What the client knows of distances. On a LAN without a preferred zone, requests read only the atomics.
+/// Round-trip times to and between zones. On a LAN without a preferred zone, requests read only the atomics.
 #[derive(Debug, Default)]
 pub(crate) struct Distances {
     /// The longest round trip between nodes, as they report it.
@@ -81,7 +82,7 @@ impl Distances {
         self.seed_ms.store(ms, Relaxed);
     }
 
-    /// Takes a response's [`farthest_rtt_ms`](shared::wire::rpc::Response::farthest_rtt_ms).
+    /// Records a response's [`farthest_rtt_ms`](shared::wire::rpc::Response::farthest_rtt_ms).
     pub(crate) fn reported(&self, farthest_ms: u32) {
         if farthest_ms == 0 && self.farthest().is_zero() {
             return;

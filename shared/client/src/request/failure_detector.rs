@@ -15,9 +15,9 @@ use crate::settings::Settings;
 struct Failing {
     failures: u32,
     until: Instant,
-    /// `None`: it has answered a probe since it last failed.
+    /// `None` if the node has responded to a probe since its last failure.
     suspicion: Option<Suspicion>,
-    /// Whether a listing has waited for it in vain. Being late for a moment is not that.
+    /// Whether a scan has timed out on the node. A merely slow response does not set this.
     is_given_up: bool,
 }
 
@@ -33,12 +33,11 @@ struct Suspicion {
     probe_at: Instant,
 }
 
-/// What this client remembers of the nodes it has asked.
 #[derive(Debug, Default)]
 pub(crate) struct FailureDetector(Mutex<HashMap<SocketAddr, Failing>>);
 
 impl FailureDetector {
-    /// A node could not be reached, or was silent for too long.
+    /// Records a connection failure or an overdue response.
     pub(crate) fn failed(&self, address: SocketAddr, now: Instant, settings: &Settings) {
         let mut nodes = self.lock();
         let failing = nodes.entry(address).or_insert(Failing::until(now));
@@ -54,37 +53,36 @@ impl FailureDetector {
         };
     }
 
-    /// A listing has ended without a word from a node that had failed.
+    /// Records that a scan ended without a response from an already failing node.
     pub(crate) fn give_up(&self, address: SocketAddr) {
         self.lock().entry(address).and_modify(|failing| failing.is_given_up = true);
     }
 
-    /// Whether the next listing would only wait for it again.
+    /// Whether scans should skip the node instead of timing out again.
     pub(crate) fn is_given_up(&self, address: SocketAddr, now: Instant) -> bool {
         self.lock().get(&address).is_some_and(|failing| failing.is_given_up && failing.until > now)
     }
 
-    /// A node would rather have others asked for a while.
+    /// Deprioritises a draining or overloaded node until the given time.
     pub(crate) fn spare(&self, address: SocketAddr, until: Instant) {
         self.lock().insert(address, Failing::until(until));
     }
 
-    /// A node answered.
+    /// Clears a node's failure history.
     pub(crate) fn answered(&self, address: SocketAddr) {
         self.lock().remove(&address);
     }
 
-    /// Whether others should be asked first.
+    /// Whether other nodes should be tried first.
     pub(crate) fn avoids(&self, address: SocketAddr, now: Instant) -> bool {
         self.lock().get(&address).is_some_and(|failing| failing.until > now)
     }
 
-    /// Whether it has failed, and not answered a probe since.
+    /// Whether the node has failed and not responded to a probe since.
     pub(crate) fn suspects(&self, address: SocketAddr) -> bool {
         self.suspected_since(address).is_some()
     }
 
-    /// Since when that is so.
     pub(crate) fn suspected_since(&self, address: SocketAddr) -> Option<Instant> {
         Some(self.lock().get(&address)?.suspicion?.since)
     }
@@ -99,7 +97,8 @@ impl FailureDetector {
             .is_some()
     }
 
-    /// Its failures still count: a node whose disk hangs answers probes.
+    /// Clears the suspicion but keeps the failure count, because a node with a hung disk still responds to
+    /// probes.
     pub(crate) fn answered_probe(&self, address: SocketAddr) {
         self.lock()
             .entry(address)
@@ -107,7 +106,7 @@ impl FailureDetector {
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<SocketAddr, Failing>> {
-        // Nothing in here panics halfway through a change.
+        // Poisoning is harmless: no method can panic partway through an update.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

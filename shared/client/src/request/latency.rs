@@ -9,23 +9,24 @@ use tokio::time::Instant;
 
 use crate::request::route::Candidate;
 
-/// Fewer answers than this say nothing of a node.
+/// Estimates with fewer samples are ignored.
 const SAMPLES_MIN: u32 = 32;
 
-/// What was seen of a node holds for so long. After that a slow one is tried again.
+/// How long an estimate stays valid. After that, a slow node is tried again.
 const FRESH: Duration = Duration::from_secs(1);
 
-/// A node is slow if it takes so many times as long as the fastest. Smaller differences leave the load where the ring puts it.
+/// A node is slow at this multiple of the fastest node's latency. Smaller differences do not affect routing.
 const SLOW_TIMES: u32 = 3;
 
-/// Less than this is the scheduler's noise, and no reason for a hedge or a detour.
+/// Smaller delays are scheduling noise, and cause no hedging or rerouting.
 const NOISE: Duration = Duration::from_millis(10);
 
-/// A hedge takes so many answers to earn, and so many can be saved up: where all nodes are slow, hedges add a twentieth of the load.
+/// The responses needed to earn one hedge, which limits the extra load to 5% if all nodes are slow. Up to
+/// `HEDGES_MAX` can accumulate.
 const HEDGE_PRICE: u32 = 20;
 const HEDGES_MAX: u32 = 256;
 
-/// A moving mean and its deviation, as TCP keeps them of round trips.
+/// A moving average and mean deviation, as in TCP's round-trip time estimator.
 #[derive(Debug, Clone, Copy)]
 struct Estimate {
     mean: Duration,
@@ -51,13 +52,13 @@ impl State {
 }
 
 impl Latencies {
-    /// A node has answered after so long.
+    /// Records a response time.
     pub(crate) fn add(&self, address: SocketAddr, took: Duration, now: Instant) {
         let mut state = self.lock();
         state.credit = (state.credit + 1).min(HEDGE_PRICE * HEDGES_MAX);
         let first = Estimate { mean: took, deviation: took / 2, samples: 0, at: now };
         let known = state.nodes.entry(address).or_insert(first);
-        // After a pause the first answer says how the node is now.
+        // Restart a stale average from this sample.
         let mean = if now < known.at + FRESH { known.mean } else { took };
         *known = Estimate {
             mean: (mean * 15 + took) / 16,
@@ -78,14 +79,14 @@ impl Latencies {
         }
     }
 
-    /// After how long an answer is late, by the fastest of these; `None`: too little is known of them.
+    /// The hedging delay, based on the fastest candidate. `None` if there are too few samples.
     pub(crate) fn late_after(&self, candidates: &[Candidate]) -> Option<Duration> {
         let state = self.lock();
         let known = candidates.iter().filter_map(|candidate| state.of(candidate));
         known.map(|known| known.mean * 2 + known.deviation * 4 + NOISE).min()
     }
 
-    /// Pays for a hedge, if one was earned.
+    /// Takes one hedge from the budget. Returns `false` if it is exhausted.
     pub(crate) fn take_hedge(&self) -> bool {
         let mut state = self.lock();
         state.credit.checked_sub(HEDGE_PRICE).map(|left| state.credit = left).is_some()

@@ -6,11 +6,11 @@ use shared::id::NodeId;
 use shared::map::{ClusterMap, Member};
 use shared::token::PartitionId;
 
-/// A node to ask.
+/// A possible coordinator.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Candidate {
     pub(crate) address: SocketAddr,
-    /// What people call it; its address where that is not known.
+    /// The node's name, or its address if the name is unknown.
     pub(crate) name: String,
     /// `None` for a seed.
     pub(crate) node: Option<NodeId>,
@@ -26,15 +26,17 @@ impl Candidate {
     }
 }
 
-/// Dynamo §6.4: the owners, so that no hop is needed.
+/// The owners of a partition, which need no forwarding hop (Dynamo §6.4).
 pub(crate) fn owners(map: &ClusterMap, partition: PartitionId) -> Vec<Candidate> {
     named(map, map.owners(partition))
 }
 
-/// So many partitions are searched for the others. A member that joins may be in none, and every request would walk the whole ring.
+/// Maximum number of partitions to search for non-owners. A joining member may own none, which would make
+/// every request walk the whole ring.
 const SEARCHED_MAX: u32 = 16;
 
-/// The owners, then as many others, clockwise: any node takes any request, and these are the likely fallbacks.
+/// The owners, followed by as many other nodes clockwise on the ring. Any node can coordinate, and these are
+/// the likely fallbacks.
 pub(crate) fn owners_and_others(map: &ClusterMap, partition: PartitionId) -> Vec<Candidate> {
     let mut nodes: Vec<NodeId> = map.owners(partition).to_vec();
     let wanted = (nodes.len() * 2).min(map.members.len());
@@ -51,7 +53,6 @@ pub(crate) fn owners_and_others(map: &ClusterMap, partition: PartitionId) -> Vec
     named(map, &nodes)
 }
 
-/// Every member.
 pub(crate) fn members(map: &ClusterMap) -> Vec<Candidate> {
     map.members.iter().map(Candidate::of).collect()
 }

@@ -9,14 +9,13 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Instant;
 
-/// The window of a client that was never refused, and the smallest one.
+/// The initial window, which is effectively unlimited.
 const WINDOW_MAX: usize = 1 << 24;
 const WINDOW_MIN: usize = 32;
 
-/// After so many requests the window grows by one.
+/// The window grows by one after this many completed requests.
 const GROWS_AFTER: usize = 32;
 
-/// The window of one client.
 #[derive(Debug)]
 pub(crate) struct Throttle {
     free: Semaphore,
@@ -26,16 +25,16 @@ pub(crate) struct Throttle {
 #[derive(Debug)]
 struct State {
     window: usize,
-    /// Slots that are in use beyond the window; they are not given back.
+    /// Slots in use beyond the window. They are discarded on release.
     excess: usize,
     ended: usize,
-    /// Refusals until then are of requests that were sent before the window shrank.
+    /// Rejections before this time are ignored: their requests were sent before the window shrank.
     shrunk_until: Instant,
-    /// Who refused last.
+    /// The node that last reported overload.
     node: String,
 }
 
-/// Leave to have one request under way.
+/// A permit for one request in flight.
 pub(crate) struct Slot<'a>(&'a Throttle);
 
 impl Default for Throttle {
@@ -52,7 +51,7 @@ impl Default for Throttle {
 }
 
 impl Throttle {
-    /// Waits for a slot, no longer than this. The error names the node that is overloaded.
+    /// Waits up to `max_wait` for a slot. The error is the name of the overloaded node.
     pub(crate) async fn slot(&self, max_wait: Duration) -> Result<Slot<'_>, String> {
         let mut permit = self.free.try_acquire().ok();
         if permit.is_none() && !max_wait.is_zero() {
@@ -61,7 +60,7 @@ impl Throttle {
         permit.map(SemaphorePermit::forget).map(|()| Slot(self)).ok_or_else(|| self.lock().node.clone())
     }
 
-    /// A node is overloaded, and wants to be left alone for so long.
+    /// Shrinks the window after `node` reported overload with a retry delay of `pause`.
     pub(crate) fn shrink(&self, node: &str, pause: Duration, now: Instant) {
         let mut state = self.lock();
         if now < state.shrunk_until {

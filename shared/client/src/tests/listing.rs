@@ -1,4 +1,4 @@
-//! Lists of keys.
+//! Key listings.
 
 use shared::key::Key;
 use shared::wire::scan::ScanPage;
@@ -16,7 +16,7 @@ fn partitions() -> Partitions {
     Partitions::new(8).unwrap()
 }
 
-/// Those of the bucket's 80 keys that are wanted, in token order.
+/// The bucket's 80 keys, filtered and in token order.
 fn stored(is_wanted: impl Fn(&Key, u32) -> bool) -> Vec<Key> {
     let mut keys: Vec<Key> = (0..40).flat_map(|n| [key(&format!("a{n}")), key(&format!("b{n}"))]).collect();
     keys.retain(|key| is_wanted(key, partitions().of(token(key)).0));
@@ -65,7 +65,7 @@ async fn list(client: &Client, options: KeysOptions) -> (Vec<Key>, Vec<u32>) {
     drain(client.keys(&default_bucket(), &options).await.unwrap()).await
 }
 
-/// A client that does not retry, and remembers for longer than a test runs who has failed.
+/// A client that does not retry, and avoids failed nodes for the rest of the test.
 async fn unforgiving(fixture: &Fixture) -> Client {
     let hour = Duration::from_hours(1);
     let settings = Settings { avoid_min: hour, avoid_max: hour, rounds_max: 1, ..hasty() };

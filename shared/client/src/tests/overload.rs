@@ -1,4 +1,4 @@
-//! Nodes that say that they are overloaded.
+//! Overload handling.
 
 use super::*;
 
@@ -32,7 +32,7 @@ async fn overloaded_owners_send_no_put_to_an_owner_that_is_away() {
     put(&client, "cart").await.unwrap();
     let before = fixture.heard().len();
     owners[1..].iter().for_each(|&owner| fixture.script(owner, |_| Reply::Overloaded(1_000)));
-    // The second finds all three among those to be asked last.
+    // By the second put, all three owners are deprioritised.
     for _ in 0..2 {
         assert_eq!(put(&client, "cart").await.unwrap_err().code(), "busy");
     }

@@ -1,4 +1,4 @@
-//! Which zone coordinates.
+//! Zone-aware routing.
 
 use shared::id::Name;
 use shared::wire::rpc::{BatchItem, BatchOutcome};

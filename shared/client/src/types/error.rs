@@ -26,7 +26,7 @@ impl TypedError {
         }
     }
 
-    /// Whether something may have been changed.
+    /// Whether the failed operation may have been applied.
     pub fn outcome(&self) -> Outcome {
         match self {
             Self::Request(error) => error.outcome(),
@@ -34,7 +34,7 @@ impl TypedError {
         }
     }
 
-    /// What to try, in one line.
+    /// A one-line suggestion of what to try.
     pub fn hint(&self) -> Option<String> {
         let hint = match self {
             Self::Request(error) => return error.hint(),

@@ -1,4 +1,4 @@
-//! What counters, sets and maps have in common.
+//! The shared implementation of counters, sets and maps.
 
 use shared::id::Name;
 use shared::key::{Key, Value};

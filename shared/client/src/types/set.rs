@@ -47,7 +47,7 @@ impl Set {
         Ok(members(self.0.read().await?)?)
     }
 
-    /// Whether it has this member.
+    /// Whether the set contains `member`.
     pub async fn contains(&self, member: impl AsRef<[u8]>) -> Result<bool, TypedError> {
         let member = value(member);
         Ok(self.members().await?.contains(&member))

@@ -7,7 +7,7 @@ use crate::error::Failure;
 use crate::id::RequestId;
 use crate::wire::client::{Get, Got, Put, Written};
 
-/// The most items in a batch.
+/// Maximum number of items in a batch.
 pub const BATCH_ITEMS_MAX: usize = 256;
 
 /// One operation of a batch.

@@ -1,31 +1,31 @@
-//! Histogram: how often something took how long, as pairs of a bucket's upper bound and a count.
+//! Sparse latency histograms, as pairs of a bucket's upper bound and its count.
 //!
-//! The bounds are those of an HDR histogram from 1 us to 60 s with two significant digits: no time is shown more than
-//! 1 % too long, and none too short. They travel with the counts, so that nobody has to know how buckets are laid out to
-//! merge two histograms or to read a percentile. Bounds are written as differences: a bucket that was hit takes two to
-//! four bytes, one that was not takes none.
+//! The bounds are those of an HDR histogram from 1 us to 60 s with two significant digits, so a latency is
+//! overstated by at most 1% and never understated. Bounds are sent with the counts, so merging and
+//! percentiles do not depend on the bucket layout. They are delta-encoded: a non-empty bucket takes two to
+//! four bytes, and an empty one none.
 
 use std::fmt;
 
 use serde::de::{Error, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// Counts by time. Bounds ascend, and no count is zero.
+/// A latency histogram. Bounds are strictly ascending, and no count is zero.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Histogram {
     buckets: Vec<(u32, u64)>,
 }
 
-/// Pairs that are no histogram.
+/// A histogram bucket is empty, duplicated or out of order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("histogram bucket {place} is empty or duplicated")]
 pub struct NotAHistogram {
-    /// Which pair, from zero.
+    /// The index of the invalid bucket.
     pub place: usize,
 }
 
 impl Histogram {
-    /// Of upper bounds in microseconds, ascending, and counts, none of them zero.
+    /// Creates a histogram from ascending upper bounds in microseconds, each with a non-zero count.
     pub fn new(buckets: Vec<(u32, u64)>) -> Result<Self, NotAHistogram> {
         let mut last = None;
         for (place, &(upper_us, count)) in buckets.iter().enumerate() {
@@ -37,28 +37,28 @@ impl Histogram {
         Ok(Self { buckets })
     }
 
-    /// Each bucket that was hit: its upper bound in microseconds, and how often.
+    /// The non-empty buckets, as (upper bound in microseconds, count).
     pub fn buckets(&self) -> &[(u32, u64)] {
         &self.buckets
     }
 
-    /// Whether nothing was counted.
+    /// Whether the histogram has no observations.
     pub fn is_empty(&self) -> bool {
         self.buckets.is_empty()
     }
 
-    /// How much was counted.
+    /// The number of observations.
     pub fn count(&self) -> u64 {
         self.buckets.iter().fold(0, |sum, &(_, count)| sum.saturating_add(count))
     }
 
-    /// The longest time, in microseconds; `None` if nothing was counted.
+    /// The maximum latency in microseconds, or `None` if the histogram is empty.
     pub fn max_us(&self) -> Option<u32> {
         self.buckets.last().map(|&(upper_us, _)| upper_us)
     }
 
-    /// The time that so many of a million did not exceed, in microseconds (999,000: the 99.9th percentile); `None` if
-    /// nothing was counted.
+    /// A latency quantile in microseconds, or `None` if the histogram is empty. The argument is in parts per
+    /// million: 999,000 is p99.9.
     pub fn quantile_us(&self, of_million: u32) -> Option<u32> {
         let wanted = (u128::from(self.count()) * u128::from(of_million)).div_ceil(1_000_000);
         let mut sum = 0;
@@ -71,13 +71,13 @@ impl Histogram {
         self.max_us()
     }
 
-    /// Adds what the other counted.
+    /// Adds the counts of `other`.
     pub fn absorb(&mut self, other: &Self) {
         if self.is_empty() {
             self.buckets.clone_from(&other.buckets);
             return;
         }
-        // Sums soon have a place for everything, and nothing need be moved.
+        // Fast path: a running sum soon has every bucket, and can be updated in place.
         if self.has_places_for(other) {
             return self.change(other, u64::saturating_add);
         }
@@ -96,7 +96,7 @@ impl Histogram {
         self.buckets = merged;
     }
 
-    /// Takes away what the other counted and was added before.
+    /// Subtracts the counts of `other`, which must have been added before.
     pub fn release(&mut self, other: &Self) {
         self.change(other, u64::saturating_sub);
         self.buckets.retain(|(_, count)| *count > 0);
@@ -109,7 +109,7 @@ impl Histogram {
         })
     }
 
-    /// Changes counts of the same bounds; others are passed over.
+    /// Combines the counts of buckets with equal bounds, and ignores the others.
     fn change(&mut self, other: &Self, how: impl Fn(u64, u64) -> u64) {
         let mut ours = self.buckets.iter_mut().peekable();
         for (upper_us, count) in &other.buckets {
@@ -120,8 +120,8 @@ impl Histogram {
         }
     }
 
-    /// Rounds bounds up so that their leading one and so many bits after it tell them apart: with 5 bits there are 32
-    /// buckets for each doubling of time, and no time is shown more than one part in 32 too long.
+    /// Rounds bounds up, keeping `bits` significant bits after the leading one. With 5 bits there are 32
+    /// buckets per power of two, and latencies are overstated by at most 1/32.
     pub fn coarsen(&mut self, bits: u32) {
         for (upper_us, _) in &mut self.buckets {
             let bits_below =
@@ -139,7 +139,7 @@ impl Histogram {
 }
 
 impl Serialize for Histogram {
-    /// How far each upper bound lies above the last, and the count.
+    /// Writes each bucket as the delta from the previous bound, and the count.
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut last = 0;
         serializer.collect_seq(self.buckets.iter().map(|&(upper_us, count)| {
@@ -156,10 +156,10 @@ impl<'de> Deserialize<'de> for Histogram {
     }
 }
 
-/// Reads a histogram as it travels.
+/// Decodes delta-encoded buckets.
 struct Steps;
 
-/// For so many buckets room is made at once on the word of whoever sent them: more than any time has.
+/// Caps the preallocation from the sender's untrusted length. Real histograms have fewer buckets.
 const BUCKETS_EXPECTED_MAX: usize = 2_048;
 
 impl<'de> Visitor<'de> for Steps {

@@ -1,7 +1,7 @@
-//! Sample: one second of a node, or ten. What was counted in it, and how things stood at its end.
+//! One or ten seconds of a node's metrics: the counts in that interval, and the state at its end.
 //!
-//! Operations are measured where they are coordinated: by the node that a client asked, or that its request was handed
-//! on to. What a node does for another's operation shows as that other's answers by peer.
+//! An operation is measured on its coordinator, after any forwarding. A replica's part appears in the
+//! coordinator's per-peer figures.
 
 use std::collections::BTreeMap;
 
@@ -15,101 +15,103 @@ use crate::wire::look::{Counters, Liveness, StoreStatus};
 use crate::wire::operation::Transfer;
 use crate::wire::repair::Comparison;
 
-/// Into how many equal ranges the ring is cut for counting.
+/// The number of equal token ranges for load statistics.
 pub const RANGES: usize = 256;
 
-/// The range that a token lies in: its leading eight bits.
+/// The range that contains a token: its leading eight bits.
 pub fn range_of(token: Token) -> u8 {
     u8::try_from(token.0 >> (u128::BITS - u8::BITS)).unwrap_or(u8::MAX)
 }
 
-/// One second of a node, or ten.
+/// One or ten seconds of a node's metrics.
 pub type Sample = SampleWith<Vec<PeerSample>>;
 
-/// A [`Sample`] for whoever makes something else of [`Sample::peers`] while it is read: most of what a node says is in these.
+/// A [`Sample`] with a custom type for [`Sample::peers`], so that this largest field can be reduced while it
+/// is decoded.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct SampleWith<P> {
-    /// Which second (or ten) since the node started, beginning with one. Numbers that are missing are gaps.
+    /// The number of the interval since the node started, from 1. Missing numbers are gaps.
     pub sequence: u64,
-    /// When it began, by the node's wall clock, in milliseconds since 1970.
+    /// The start of the interval by the node's clock, in Unix milliseconds.
     pub wall_ms: u64,
-    /// How many seconds it covers; fewer than ten of ten: the others are missing. Rates are counts divided by this.
+    /// The number of seconds covered, excluding gaps. Divide counts by this to get rates.
     pub seconds: u32,
-    /// How many seconds are missing just before it, or before any of its seconds.
+    /// The number of seconds missing just before or within the sample.
     pub gap_seconds: u64,
-    /// How long after its end the node noticed that it was over, in microseconds; of ten: the longest. A node that has
-    /// enough of a processor shows a few milliseconds.
+    /// The scheduling delay in closing the interval, in microseconds; the maximum for a ten-second sample. A
+    /// few milliseconds is normal.
     pub late_us: u64,
-    /// Gets that it coordinated.
+    /// Gets that the node coordinated.
     pub gets: OperationSample,
-    /// Puts and deletes that it coordinated.
+    /// Puts and deletes that the node coordinated.
     pub puts: OperationSample,
-    /// Whose answers counted for these, itself included: by node.
+    /// The responses that counted for these operations, by replica, including this node.
     pub peers: P,
-    /// Answers that are in no [`PeerSample`], because too many peers answered for all to be told apart.
+    /// Responses that are in no [`PeerSample`], because there were too many peers to track individually.
     pub peers_left_out: u64,
-    /// Operations that it coordinated, by the range of the ring; ranges without any are left out.
+    /// Coordinated operations by token range. Idle ranges are omitted.
     pub ranges: Vec<RangeSample>,
-    /// What it stores, by the range of the ring, where the node knows that; ranges without any are left out. Only in
-    /// samples of ten, and in every tenth of a second.
+    /// Stored data by token range, if known. Empty ranges are omitted. Present only in ten-second samples and
+    /// in every tenth one-second sample.
     pub stored: Vec<StoredRange>,
-    /// The keys that it coordinates most for, the hottest first; at most 20, estimated.
+    /// An estimate of the keys with the most coordinated operations, hottest first. At most 20.
     pub hottest: Vec<HotKey>,
-    /// What happened in this time; see [`Counters`].
+    /// The increase of the [`Counters`] in this interval.
     pub counters: Counters,
-    /// Messages to other nodes that found no link, or a full queue.
+    /// Peer messages dropped for lack of a connection or because a queue was full.
     pub envelopes_dropped: u64,
-    /// How things stood at its end; `None`: the node waits for a cluster, or was too busy to say.
+    /// The state at the end of the interval. `None` if the node has not joined a cluster, or was too busy to
+    /// report it.
     pub state: Option<StateSample>,
 }
 
-/// Operations of one kind.
+/// Statistics for one kind of operation.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct OperationSample {
-    /// How many were done.
+    /// Operations that succeeded.
     pub done: u64,
-    /// How many failed, and changed nothing.
+    /// Operations that failed without changing anything.
     pub failed: u64,
-    /// Of how many it is not known whether they were done.
+    /// Operations with an unknown outcome.
     pub unknown: u64,
     /// Bytes of values that were read or written.
     pub bytes: u64,
-    /// How long those took that were done.
+    /// The latencies of successful operations.
     pub latencies: Histogram,
-    /// How long the others took.
+    /// The latencies of all other operations.
     pub in_vain: Histogram,
-    /// How long after the beginning each answer of a replica came, by its rank: the first, the second...
+    /// The time from the start of an operation to its first replica response, to its second, and so on.
     pub ranks: Vec<Histogram>,
 }
 
-/// What one replica answered.
+/// The response statistics of one replica.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeerSample {
-    /// Whose.
+    /// The replica.
     pub node: NodeId,
-    /// For gets.
+    /// Responses to gets.
     pub gets: AnswerSample,
-    /// For puts.
+    /// Responses to puts.
     pub puts: AnswerSample,
 }
 
-/// Answers of one replica to one kind of operation.
+/// One replica's responses to one kind of operation.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct AnswerSample {
-    /// How long after the beginning of the operation they came.
+    /// The time from the start of the operation to the response.
     pub latencies: Histogram,
-    /// How many of them were the one that made the quorum.
+    /// The number of responses that completed a quorum.
     pub decided: u64,
 }
 
 /// Operations on one range of the ring.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RangeSample {
-    /// Which; see [`range_of`].
+    /// The range number: see [`range_of`].
     pub range: u8,
-    /// Gets, however they ended.
+    /// Gets, including failed ones.
     pub gets: u64,
-    /// Puts and deletes, however they ended.
+    /// Puts and deletes, including failed ones.
     pub puts: u64,
     /// Bytes of values that were read.
     pub read_bytes: u64,
@@ -117,91 +119,91 @@ pub struct RangeSample {
     pub written_bytes: u64,
 }
 
-/// What is stored of one range of the ring.
+/// The data stored in one range of the ring.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredRange {
-    /// Which; see [`range_of`].
+    /// The range number: see [`range_of`].
     pub range: u8,
     /// Records, tombstones included.
     pub records: u64,
-    /// Their bytes in their canonical form, without their keys.
+    /// The size of the records' canonical encoding, without their keys.
     pub bytes: u64,
 }
 
-/// A key that is asked for often. Its rates are averages that forget: of what happened eight seconds ago about a third
-/// still counts. They are estimates, at most a little too high.
+/// A frequently accessed key. Its rates are exponential moving averages with a time constant of about eight
+/// seconds, and may be slightly overestimated.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HotKey {
-    /// The id of its bucket.
+    /// The key's bucket.
     pub bucket: BucketId,
-    /// Where it lies on the ring, which also says exactly which key it is.
+    /// The key's token, which identifies it even if `key` is truncated.
     pub token: Token,
-    /// Its first bytes, at most 128.
+    /// The key, truncated to 128 bytes.
     pub key: Bytes,
-    /// How many bytes it has.
+    /// The full length of the key.
     pub key_bytes: u32,
-    /// Operations in a thousand seconds.
+    /// Operations per 1,000 seconds.
     pub per_kilosecond: u64,
-    /// How many of those were puts and deletes.
+    /// Puts and deletes per 1,000 seconds.
     pub puts_per_kilosecond: u64,
-    /// Bytes of values that were read or written in a second.
+    /// Value bytes read or written per second.
     pub bytes_per_second: u64,
 }
 
-/// How things stood.
+/// A node's state at the end of a sample.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct StateSample {
-    /// The version of the declared state in force.
+    /// The metadata version.
     pub state_version: u64,
     /// The version in which the replica lists last changed.
     pub ring_version: u64,
-    /// How many members there are beside this one.
+    /// The number of other members.
     pub others: u32,
-    /// Those that are not up, for whom hints are kept, or who have another version of the state; by node. All the others
-    /// are up.
+    /// Peers that are not up, have pending hints or have another metadata version, sorted by id. All other
+    /// peers are up.
     pub noted: Vec<OtherSample>,
-    /// Of how many partitions it holds a replica.
+    /// The number of partitions that the node replicates.
     pub partitions_owned: u32,
-    /// In how many of them its "not found" counts.
+    /// The number of those that have caught up, so that a "not found" counts towards R.
     pub partitions_compared: u32,
-    /// What it keeps, and what it could keep.
+    /// Storage usage and capacity.
     pub store: StoreStatus,
-    /// The transfers that it takes part in, those that wait last; at most 32.
+    /// Up to 32 of the node's transfers, with queued ones last.
     pub transfers: Vec<Transfer>,
-    /// How many there are.
+    /// The total number of transfers.
     pub transfers_total: u32,
-    /// Comparisons with other nodes that it has under way, the oldest first; at most 32.
+    /// Up to 32 running anti-entropy exchanges, oldest first.
     #[serde(default)]
     pub comparisons: Vec<Comparison>,
-    /// Whether it leaves its work to others.
+    /// Whether the node is draining.
     pub is_draining: bool,
-    /// Requests that callers wait for.
+    /// The number of requests in flight.
     pub calls_under_way: u32,
-    /// Memory that the process takes, in bytes, where the system says so.
+    /// The process's resident memory in bytes, if the system reports it.
     pub resident_bytes: Option<u64>,
-    /// What its telemetry takes of that, in bytes, by its own count.
+    /// The node's estimate of the memory that telemetry uses, in bytes.
     pub telemetry_bytes: u64,
 }
 
-/// How another member was seen.
+/// A peer's state at the end of a sample.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OtherSample {
-    /// Whom.
+    /// The peer.
     pub node: NodeId,
-    /// How.
+    /// The peer's liveness.
     pub liveness: Liveness,
-    /// For how long it has been seen so, in milliseconds.
+    /// The time since `liveness` last changed, in milliseconds.
     pub since_ms: u64,
-    /// How many hints are kept here for it.
+    /// The number of hints held for the peer.
     pub hints: u64,
-    /// For how long hints have been kept for it without a break, in milliseconds.
+    /// How long the peer's hint queue has been non-empty, in milliseconds.
     pub hints_ms: u64,
-    /// The version of the declared state that it was last heard to have.
+    /// The peer's last known metadata version.
     pub state_version: Option<u64>,
 }
 
 impl<P> SampleWith<P> {
-    /// What was made of [`Sample::peers`], and a sample without any.
+    /// Separates [`Sample::peers`] from the rest of the sample.
     pub fn split(self) -> (Sample, P) {
         let sample = Sample {
             sequence: self.sequence,
@@ -225,7 +227,8 @@ impl<P> SampleWith<P> {
 }
 
 impl Sample {
-    /// Adds the sample of a later second: counts are added, states are those of the later. Number and time stay.
+    /// Merges a later sample: adds its counts and takes its state. The sequence number and start time are
+    /// unchanged.
     pub fn absorb(&mut self, later: &Self) {
         self.seconds = self.seconds.saturating_add(later.seconds);
         self.gap_seconds = self.gap_seconds.saturating_add(later.gap_seconds);
@@ -246,7 +249,7 @@ impl Sample {
         }
     }
 
-    /// Takes away the sample of an earlier second that was absorbed before: what was counted; `late_us` and what was seen stay.
+    /// Subtracts the counts of a sample that was merged earlier. `late_us` and the state are unchanged.
     pub fn release(&mut self, earlier: &Self) {
         self.seconds = self.seconds.saturating_sub(earlier.seconds);
         self.gap_seconds = self.gap_seconds.saturating_sub(earlier.gap_seconds);
@@ -261,8 +264,8 @@ impl Sample {
         self.envelopes_dropped = self.envelopes_dropped.saturating_sub(earlier.envelopes_dropped);
     }
 
-    /// Rounds every histogram up (see [`Histogram::coarsen`]): times are then at most one part in 32 too long, those of
-    /// single peers one in 16.
+    /// Rounds every histogram up (see [`Histogram::coarsen`]). Latencies are then overstated by at most 1/32,
+    /// and per-peer ones by 1/16.
     pub fn coarsen(&mut self) {
         for operation in [&mut self.gets, &mut self.puts] {
             let ranks = operation.ranks.iter_mut();
@@ -278,7 +281,7 @@ impl Sample {
 }
 
 impl OperationSample {
-    /// How many there were, however they ended.
+    /// The total number of operations, regardless of outcome.
     pub fn count(&self) -> u64 {
         self.done.saturating_add(self.failed).saturating_add(self.unknown)
     }
@@ -350,14 +353,14 @@ impl RangeSample {
     }
 }
 
-/// Adds up those that are about the same; what is new is put in its place.
+/// Merges entries with equal keys, and inserts new ones in key order.
 fn absorb_all<T: Clone, K: Ord>(
     ours: &mut Vec<T>,
     later: &[T],
     key: impl Fn(&T) -> K,
     absorb: impl Fn(&mut T, &T),
 ) {
-    // Most seconds are about the same as the one before, in the same order.
+    // Fast path: consecutive samples usually have the same keys in the same order.
     if ours.len() == later.len() && ours.iter().zip(later).all(|(our, later)| key(our) == key(later)) {
         return ours.iter_mut().zip(later).for_each(|(our, later)| absorb(our, later));
     }
@@ -371,7 +374,7 @@ fn absorb_all<T: Clone, K: Ord>(
     *ours = by_key.into_values().collect();
 }
 
-/// Takes those away that are about the same; both are in order.
+/// Subtracts entries with equal keys. Both slices must be sorted by key.
 fn release_all<T, K: Ord>(
     ours: &mut [T],
     earlier: &[T],

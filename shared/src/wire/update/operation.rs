@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::key::Value;
 use crate::wire::types::Collection;
 
-/// What a member or field adds to a message besides its bytes, at most.
+/// The maximum encoding overhead of one member or field.
 const ELEMENT_BYTES: usize = 4;
 
 /// One step of an [`Update`](super::Update). Those that edit a value keep its TTL, and treat a missing key as empty or zero.
@@ -58,11 +58,11 @@ pub enum Operation {
     AddMembers(Vec<Value>),
     /// Removes members from a set. Returns how many it had.
     RemoveMembers(Vec<Value>),
-    /// Removes and returns up to so many members, chosen by the random seed.
+    /// Removes and returns up to `count` random members.
     PopMembers {
-        /// The most members to remove.
+        /// Maximum number of members to remove.
         count: u64,
-        /// Any random number.
+        /// The seed for the random choice.
         seed: u64,
     },
     /// Returns the members of a set, in byte order.
@@ -184,13 +184,13 @@ impl Operation {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum SetCondition {
-    /// No option.
+    /// Write unconditionally.
     Always,
-    /// NX.
+    /// Only if the key has no value (NX).
     Absent,
-    /// XX.
+    /// Only if the key has a value (XX).
     Present,
-    /// IFEQ.
+    /// Only if the key has this value (IFEQ).
     Equals(Value),
 }
 
@@ -212,11 +212,11 @@ impl SetCondition {
 pub enum Expiry {
     /// After the bucket's TTL, if it has one.
     BucketDefault,
-    /// Never.
+    /// The value does not expire.
     Never,
-    /// After so many milliseconds.
+    /// After this many milliseconds.
     After(u64),
-    /// At this time, in milliseconds since 1970.
+    /// At this time, in Unix milliseconds.
     At(u64),
 }
 
@@ -230,7 +230,7 @@ impl Expiry {
         }
     }
 
-    /// The time that it names, ignoring the bucket's TTL.
+    /// The absolute expiry time, ignoring the bucket's TTL.
     pub fn at_ms(self, now_ms: u64) -> Option<u64> {
         match self {
             Self::BucketDefault | Self::Never => None,
@@ -244,17 +244,17 @@ impl Expiry {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum TtlCondition {
-    /// No option.
+    /// Change it unconditionally.
     Always,
-    /// NX.
+    /// Only if the key has no TTL (NX).
     HasNoTtl,
-    /// XX.
+    /// Only if the key has a TTL (XX).
     HasTtl,
-    /// GT.
+    /// Only if the new expiry is later (GT).
     Later,
-    /// LT.
+    /// Only if the new expiry is earlier (LT).
     Earlier,
-    /// LT XX.
+    /// Only if the key has a TTL and the new expiry is earlier (LT XX).
     HasTtlAndEarlier,
 }
 

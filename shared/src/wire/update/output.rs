@@ -11,19 +11,19 @@ use crate::wire::types::DataType;
 pub enum Output {
     /// The key had no value to return.
     Absent,
-    /// Yes or no.
+    /// A boolean result.
     Flag(bool),
     /// A sum or a length.
     Integer(i64),
     /// A value, or a part of it.
     Value(Value),
-    /// When the value expires, in milliseconds since 1970.
+    /// When the value expires, in Unix milliseconds.
     Expires(Option<u64>),
     /// The type of the key.
     Type(DataType),
     /// Members of a set.
     Members(Vec<Value>),
-    /// Yes or no for each member that was asked for.
+    /// Whether each requested value is a member.
     Flags(Vec<bool>),
     /// The fields of a map, with their values.
     Fields(Vec<(Value, Value)>),
@@ -48,7 +48,7 @@ impl Output {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[non_exhaustive]
 pub enum OperationError {
-    /// It needs one value, and the key has so many siblings.
+    /// The operation needs a single value, but the key has this many siblings.
     #[error("the key has {0} concurrent values")]
     Siblings(usize),
     /// The value is not a decimal 64-bit integer.

@@ -31,13 +31,13 @@ use super::{Criteria, Diagnosis, Finding, Thresholds, absence, causes, frozen, u
 use crate::health::Presence;
 use crate::zones::{Observation, Topology};
 
-/// Rates and latencies are those of so many seconds.
+/// The window for rates and latencies, in seconds.
 pub const PRESENT_SECONDS: u32 = 5;
 
-/// A node that was admitted has learned of it within this time.
+/// The time that a joining node may take to learn of its admission.
 const ADMITTED_MS: u64 = 5_000;
 
-/// Everything that was answered.
+/// The responses collected from a cluster's nodes.
 #[derive(Debug, Clone, Default)]
 pub struct Evidence {
     map: Option<ClusterMap>,
@@ -48,7 +48,7 @@ pub struct Evidence {
 }
 
 impl Evidence {
-    /// Takes in an answer that arrived at this moment.
+    /// Records a response that arrived at `at_ms`.
     pub fn hear(&mut self, at_ms: u64, from: SocketAddr, seen: &Seen) {
         match seen {
             Seen::Map(map) if self.map.as_ref().is_none_or(|known| known.version <= map.version) => {
@@ -79,7 +79,7 @@ impl Evidence {
         }
     }
 
-    /// Takes in the answer to one of [`QUERIES`]. Other reports are ignored.
+    /// Records the response to one of [`QUERIES`]. Other reports are ignored.
     pub fn hear_report(&mut self, at_ms: u64, from: SocketAddr, report: &Report) {
         self.latest.insert(at_ms, from, report);
     }
@@ -134,18 +134,19 @@ impl Evidence {
         findings
     }
 
-    /// Takes in that an address did not answer, and why.
+    /// Records a failed request to an address, with the reason.
     pub fn miss(&mut self, at_ms: u64, from: SocketAddr, why: &str) {
         self.sources.entry(from).or_default().fail(at_ms, why);
     }
 
-    /// Takes in the certificate of a node that does not report it. An empty summary stands for one that was refused as out of date.
+    /// Records the certificate of a node that does not report its own. An empty summary means that it was
+    /// rejected as expired or not yet valid.
     pub fn see_certificate(&mut self, from: SocketAddr, certificate: CertificateSummary) {
         self.sources.entry(from).or_default().certificate = Some(certificate);
     }
 
-    /// The findings at this moment: the worst cause first, each followed by its symptoms, and resolved ones
-    /// last. `None` while a member has neither answered nor failed to.
+    /// The findings at `now_ms`: the most severe cause first, each followed by its symptoms, and resolved
+    /// ones last. `None` until a response or failure is recorded for every member.
     pub fn diagnose(
         &self,
         now_ms: u64,
@@ -174,7 +175,7 @@ impl Evidence {
         Some(vec![absence::all_down(viewpoint, now_ms, &viewpoint.last_seen).shown_by(super::few(&silent))])
     }
 
-    /// The facts at this moment. `None` while a member has neither answered nor failed to.
+    /// The facts at `now_ms`. `None` until a response or failure is recorded for every member.
     pub fn facts(&self, now_ms: u64, thresholds: &Thresholds, viewpoint: &Viewpoint) -> Option<Facts> {
         let (map, view) = (self.map.as_ref()?, self.cluster.as_ref()?);
         let with_status = |status| view.nodes.iter().filter(move |node| node.status == status);
@@ -200,7 +201,7 @@ impl Evidence {
         let of_nodes = nodes.iter().filter_map(|node| self.certificate(view, viewpoint, node));
         let mut certificates: Vec<_> = viewpoint.certificates.iter().cloned().chain(of_nodes).collect();
         for certificate in &mut certificates {
-            // A certificate is believed no longer than its authority.
+            // A certificate expires no later than its CA.
             let issuer = viewpoint
                 .authorities
                 .iter()
@@ -287,7 +288,7 @@ impl Evidence {
         nodes
     }
 
-    /// The certificate that a node shows or showed last; else the one that it was issued, if that lies here.
+    /// The certificate that a node last presented, or else the local copy of the one issued to it.
     fn certificate(
         &self,
         view: &ClusterView,
@@ -313,7 +314,8 @@ impl Evidence {
     }
 }
 
-/// The name by which a waiting node is let in: its id, where several have one name. `None` if that is staged already.
+/// The argument of `node join` for a pending node: its name, or its id if the name is ambiguous. `None` if
+/// the join is already staged.
 fn unstaged(view: &ClusterView, node: &NodeView) -> Option<Name> {
     let id: Name = node.node.to_string().parse().ok()?;
     let is_staged = view.staged.iter().any(|staged| {

@@ -13,24 +13,23 @@ use crate::findings::clock_skew::Offset;
 use crate::findings::clocks;
 use crate::findings::facts::{DiskTrend, Recent, SelfReport};
 
-/// A clock that is off by less is taken for right, so that all tools name the same second.
+/// Smaller clock offsets are not corrected, so that all tools display the same times.
 pub(super) const CLOCK_RIGHT_MS: u64 = 2_500;
 
-/// A status that is so much older than the newest sample gives way to it.
+/// The newest sample overrides a status that is older by more than this.
 const STATUS_OLD_MS: u64 = 1_500;
 
-/// An hour of samples of ten seconds.
+/// One hour of ten-second samples.
 const DISK_READINGS_MAX: usize = 360;
 
-/// What one address has answered.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Source {
-    /// Who answers there.
+    /// The node that responds at this address.
     pub(super) speaker: Option<NodeId>,
     pub(super) answered_ms: Option<u64>,
     pub(super) silence: Option<Silence>,
     pub(super) machine: Option<Machine>,
-    /// What its handshake showed; only asked of releases without vitals.
+    /// The certificate from the handshake. Fetched only from releases that report no vitals.
     pub(super) certificate: Option<CertificateSummary>,
     /// From its last status, if that round trip was timed.
     pub(super) clock_offset: Option<Offset>,
@@ -43,7 +42,7 @@ pub(super) struct Source {
     ahead_ms: Option<i64>,
 }
 
-/// Questions in a row that were not answered.
+/// A run of consecutive failed requests.
 #[derive(Debug, Clone)]
 pub(super) struct Silence {
     pub(super) first_ms: u64,
@@ -87,7 +86,7 @@ impl Source {
         }
     }
 
-    /// What it said before a silence is no longer the present.
+    /// Records a response. Data from before an outage is discarded as stale.
     fn answered(&mut self, at_ms: u64, node: NodeId) {
         if self.silence.take().is_some() {
             (self.status, self.repair) = (None, None);
@@ -104,7 +103,8 @@ impl Source {
         let known = self.seconds.back().map_or(0, |sample| sample.sequence);
         let new = page.samples.iter().filter(|packed| packed.sequence > known && is_present(packed.sequence));
         for mut sample in new.filter_map(|packed| packed.unpack().ok()) {
-            // Only medians are judged, and a large cluster has ten thousand of these a second.
+            // Keep only the median: the checks need no more, and a large cluster produces 10,000 histograms a
+            // second.
             for answers in
                 sample.peers.iter_mut().flat_map(|peer| [&mut peer.gets.latencies, &mut peer.puts.latencies])
             {
@@ -119,7 +119,8 @@ impl Source {
         }
     }
 
-    /// What it says of itself, and when it said so. `None`: it has not said enough yet. `others` are the other members.
+    /// The node's report and its arrival time, or `None` if too little has arrived. `others` are the other
+    /// members.
     pub(super) fn report(&self, others: impl Iterator<Item = NodeId>) -> Option<(u64, SelfReport)> {
         let newest = self.seconds.back();
         let sampled = SelfReport {
@@ -176,7 +177,7 @@ fn of_status(status: &NodeStatus) -> SelfReport {
     }
 }
 
-/// Older recordings have a status only every ten seconds. Samples have most of it.
+/// Updates a report from a sample, because older recordings have a status only every ten seconds.
 fn with_state(report: SelfReport, state: &StateSample, others: impl Iterator<Item = NodeId>) -> SelfReport {
     let peer = |node| {
         let noted = state.noted.iter().find(|other| other.node == node);
@@ -199,7 +200,7 @@ fn with_state(report: SelfReport, state: &StateSample, others: impl Iterator<Ite
     }
 }
 
-/// Puts the moments of a node on the observer's clock.
+/// Converts a node's timestamps to the observer's clock.
 fn shift(vitals: &mut Vitals, by_ms: i64) {
     let episodes = vitals
         .episodes

@@ -1,4 +1,4 @@
-//! Reconciles responses of different ages. A response is no evidence against a newer one.
+//! Reconciles responses of different ages, so that an older response never overrides a newer one.
 
 use std::collections::BTreeMap;
 
@@ -9,33 +9,34 @@ use shared::wire::vitals::EpisodeKind;
 use super::source::{Silence, Source};
 use crate::findings::facts::{Background, SelfReport};
 
-/// Two nodes that both run and do not hear each other for this long are cut. A node that starts or wakes is heard sooner.
+/// Two running nodes without contact for this long are partitioned. A node that starts or resumes reconnects
+/// sooner.
 const CUT_MS: u64 = 3_000;
 
-/// Members notice within this time that another has fallen silent, and learn a new version of the state.
+/// The time within which members detect an unresponsive peer, or learn a new metadata version.
 pub const NOTICED_MS: u64 = 2_000;
 
-/// A tool has reached a node that came back within this time.
+/// The time within which a tool reconnects to a restarted node.
 const REDIALLED_MS: u64 = 5_000;
 
-/// The members that answer, each with the moment of its answer.
+/// The reports of the responding members, with their arrival times.
 pub(super) type Reports = BTreeMap<NodeId, (u64, SelfReport)>;
 
-/// Since when a node has run without a break.
+/// The time of the node's last start, or the end of its last stall.
 fn awake_since_ms(at_ms: u64, report: &SelfReport) -> u64 {
     let standstills = report.episodes().filter(|episode| episode.kind == EpisodeKind::Standstill);
     standstills.filter_map(|episode| episode.until_ms).fold(at_ms.saturating_sub(report.uptime_ms), u64::max)
 }
 
-/// When a witness last heard a peer that is not up.
+/// When a node last heard from a peer that it considers suspect or down.
 fn heard_ms(at_ms: u64, witness: &SelfReport, peer: &PeerStatus) -> u64 {
-    // Without vitals, by the default times after which a node is suspect and down.
+    // Without vitals, estimate it from the failure detector's default timeouts.
     let before_ms = if peer.liveness == Liveness::Down { 5_000 } else { 1_000 };
     let estimate = at_ms.saturating_sub(peer.since_ms.saturating_add(before_ms));
     witness.absentee(peer.node).map_or(estimate, |absentee| absentee.heard_ms)
 }
 
-/// Between members that both answer, leaves a link `Down` only where both ran while it was silent.
+/// Marks a link between responding members `Down` only if both were running while it was silent.
 pub(super) fn links(reports: &mut Reports) {
     let running: BTreeMap<NodeId, (u64, u64)> = reports
         .iter()
@@ -53,7 +54,7 @@ pub(super) fn links(reports: &mut Reports) {
     }
 }
 
-/// Leaves a node behind the `newest` version only where it had the time to learn it.
+/// Treats a node as having the `newest` metadata version unless it has had time to learn it.
 pub(super) fn versions(reports: &mut Reports, newest: u64, is_changing: bool) {
     let ahead = reports.values().filter(|(_, report)| report.state_version == Some(newest));
     let adopted_ms = ahead.filter_map(|(_, report)| Some(report.vitals.as_ref()?.adopted_ms)).min();
@@ -70,7 +71,7 @@ pub(super) fn versions(reports: &mut Reports, newest: u64, is_changing: bool) {
     }
 }
 
-/// What is known of a member that does not answer.
+/// Collects what is known about an unresponsive member.
 pub(super) fn absence(
     node: NodeId,
     source: &Source,

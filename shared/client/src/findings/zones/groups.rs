@@ -8,7 +8,7 @@ pub(super) fn merge(facts: &Facts, topology: &Topology, findings: &mut Vec<Diagn
     if topology.zones.len() < 2 {
         return;
     }
-    // On one site, the node of a zone of one is a more useful subject than its zone.
+    // On a single site, name the node rather than its single-node zone.
     let is_worth_naming = |zone: &&Zone| zone.nodes.len() > 1 || topology.diameter_us() > 0;
     let all: Vec<&Zone> = topology.zones.iter().filter(is_worth_naming).collect();
     for zone in &all {

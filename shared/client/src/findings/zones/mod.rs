@@ -29,8 +29,8 @@ pub(super) fn merge(facts: &Facts, details: &Details<'_>, mut findings: Vec<Diag
     findings
 }
 
-/// If a side is one node, its own finding usually says more: the node has ended, or is too close to the others
-/// to be a site. That finding then gains the zone and what still works.
+/// For a single-node side, the node's own finding is more useful if it has shut down or is too close to the
+/// others to be a separate site. Adds the zone and the remaining service to that finding.
 fn name_zone_of_node(
     facts: &Facts,
     details: &Details<'_>,

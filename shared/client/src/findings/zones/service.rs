@@ -49,7 +49,7 @@ impl Service {
         }
     }
 
-    /// How to read where reads fail.
+    /// Advice for reading the partitions that lack a read quorum.
     pub(super) fn workaround(&self) -> Option<String> {
         let Self { partitions, without_replica, .. } = self;
         match without_replica {
