@@ -84,13 +84,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_context_survives_its_way_through_text() {
+    fn context_round_trips_through_text() {
         let context = Context::new(vec![0, 255, 62, 63]).unwrap();
         assert_eq!(context.to_string().parse(), Ok(context));
     }
 
     #[test]
-    fn what_is_not_base64_or_too_long_is_refused() {
+    fn rejects_invalid_or_oversized_context() {
         assert!(matches!("not a context!".parse::<Context>(), Err(NotAContext::NotBase64(_))));
         assert!(matches!(Context::new(vec![0; CONTEXT_BYTES_MAX + 1]), Err(NotAContext::TooLong(_))));
     }

@@ -264,8 +264,8 @@ impl Failure {
 }
 
 impl From<NotAQuorum> for Failure {
-    fn from(wrong: NotAQuorum) -> Self {
-        Self::BadQuorum { name: wrong.name.to_owned(), given: wrong.given, max: wrong.max }
+    fn from(error: NotAQuorum) -> Self {
+        Self::BadQuorum { name: error.name.to_owned(), given: error.given, max: error.max }
     }
 }
 
@@ -274,13 +274,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_reply_says_when_only_uncompared_replicas_were_left() {
+    fn quorum_error_mentions_replicas_that_are_catching_up() {
         let failure = Failure::QuorumNotMet { needed: 2, reached: 1, uncompared: 1 };
         assert!(failure.to_string().contains("1 more is still catching up"), "{failure}");
     }
 
     #[test]
-    fn only_a_write_cut_short_has_an_unknown_outcome() {
+    fn interrupted_write_has_unknown_outcome() {
         assert_eq!(Failure::OutcomeUnknown { needed: 2, reached: 1 }.outcome(), Outcome::Unknown);
         assert_eq!(Failure::UnknownBucket.outcome(), Outcome::Unchanged);
     }

@@ -168,21 +168,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_id_is_read_back_from_its_text() {
+    fn id_round_trips_through_text() {
         let id = NodeId(0xbeef);
         assert_eq!(id.to_string(), "000000000000beef");
         assert_eq!(id.to_string().parse(), Ok(id));
     }
 
     #[test]
-    fn a_text_of_the_wrong_length_or_with_a_sign_is_no_id() {
+    fn rejects_id_with_wrong_length_or_sign() {
         for text in ["", "beef", "+00000000000beef", "000000000000beefg", "00000000000000000"] {
             assert!(text.parse::<NodeId>().is_err(), "{text}");
         }
     }
 
     #[test]
-    fn names_are_short_and_plain() {
+    fn validates_name_length_and_characters() {
         for good in ["a", "node-1", "eu.west_2", "9"] {
             assert!(good.parse::<Name>().is_ok(), "{good}");
         }

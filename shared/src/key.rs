@@ -160,14 +160,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_has_one_to_four_thousand_and_ninety_six_bytes() {
+    fn key_length_is_1_to_4096_bytes() {
         assert_eq!(Key::new(""), Err(KeyLength { bytes: 0 }));
         assert!(Key::new(vec![0; KEY_BYTES_MAX]).is_ok());
         assert_eq!(Key::new(vec![0; KEY_BYTES_MAX + 1]), Err(KeyLength { bytes: KEY_BYTES_MAX + 1 }));
     }
 
     #[test]
-    fn a_decoded_key_is_held_to_the_same_limit() {
+    fn decoding_enforces_key_length() {
         let long = postcard::to_stdvec(&Bytes::from(vec![b'k'; KEY_BYTES_MAX + 1])).unwrap();
         assert!(postcard::from_bytes::<Key>(&long).is_err());
     }

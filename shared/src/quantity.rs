@@ -103,7 +103,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lengths_of_time_are_read_as_people_and_tools_write_them() {
+    fn parses_durations() {
         for (text, ms) in [
             ("500ms", 500),
             ("5m", 300_000),
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn what_may_mean_two_things_is_refused_with_both() {
+    fn rejects_ambiguous_units() {
         for text in ["5M", "1h 5M", "5 M"] {
             assert_eq!(duration(text), Err(NotADuration::Ambiguous(text.to_owned())));
         }
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn sizes_are_read_as_people_and_tools_write_them() {
+    fn parses_sizes() {
         for (text, bytes) in [
             ("1048576", 1 << 20),
             ("12B", 12),

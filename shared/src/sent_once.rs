@@ -7,7 +7,7 @@ use crate::id::RequestId;
 use crate::token::Token;
 
 /// Maximum number of pending ids per eighth of the ring. An unreported id only costs a few bytes in a record.
-const WAITING_MAX: usize = 64;
+const PENDING_MAX: usize = 64;
 
 /// The request ids not yet reported to one node. They are grouped by eighth of the ring, because only the
 /// shard that coordinated a put knows its id.
@@ -17,10 +17,10 @@ pub struct SentOnce([Vec<RequestId>; 8]);
 impl SentOnce {
     /// Records a put that succeeded on its only attempt.
     pub fn add(&mut self, token: Token, request: RequestId) {
-        if let Some(waiting) = self.0.get_mut(usize::from(token.eighth()))
-            && waiting.len() < WAITING_MAX
+        if let Some(pending) = self.0.get_mut(usize::from(token.eighth()))
+            && pending.len() < PENDING_MAX
         {
-            waiting.push(request);
+            pending.push(request);
         }
     }
 

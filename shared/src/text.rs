@@ -7,7 +7,7 @@
 //! File I/O is in the `files` module of `dynamo-transport`.
 
 /// The UTF-8 byte order mark, which Windows programs write.
-const MARK: &[u8] = b"\xef\xbb\xbf";
+const BOM: &[u8] = b"\xef\xbb\xbf";
 
 /// A text encoding, as detected from the first bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -55,7 +55,7 @@ pub fn marked(start: &[u8]) -> Result<(Encoding, usize), NotText> {
         [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => Err(NotText::Utf32),
         [0xff, 0xfe, ..] => Ok((Encoding::Utf16Little, 2)),
         [0xfe, 0xff, ..] => Ok((Encoding::Utf16Big, 2)),
-        _ if start.starts_with(MARK) => Ok((Encoding::Utf8, MARK.len())),
+        _ if start.starts_with(BOM) => Ok((Encoding::Utf8, BOM.len())),
         // UTF-16 that starts with ASCII characters has alternating NUL bytes.
         [0, b, 0, d, ..] | [b, 0, d, 0, ..] if *b != 0 && *d != 0 => Err(NotText::Unmarked),
         _ => Ok((Encoding::Utf8, 0)),
@@ -68,23 +68,23 @@ pub fn decode(bytes: &[u8]) -> Result<String, NotText> {
     let rest = bytes.get(mark..).unwrap_or_default();
     let text = match encoding {
         Encoding::Utf8 => std::str::from_utf8(rest)
-            .map(with_plain_line_ends)
+            .map(normalise_line_endings)
             .map_err(|error| NotText::Other { line: line_at(rest, error.valid_up_to()) })?,
-        Encoding::Utf16Little | Encoding::Utf16Big => with_plain_line_ends(&of_utf16(rest, encoding)?),
+        Encoding::Utf16Little | Encoding::Utf16Big => normalise_line_endings(&decode_utf16(rest, encoding)?),
     };
     match text.find('\0') {
-        Some(place) => Err(NotText::Binary { line: line_at(text.as_bytes(), place) }),
+        Some(offset) => Err(NotText::Binary { line: line_at(text.as_bytes(), offset) }),
         None => Ok(text),
     }
 }
 
-fn of_utf16(bytes: &[u8], encoding: Encoding) -> Result<String, NotText> {
+fn decode_utf16(bytes: &[u8], encoding: Encoding) -> Result<String, NotText> {
     let mut text = String::with_capacity(bytes.len() / 2);
-    let damaged = |text: &str| NotText::Damaged { line: line_at(text.as_bytes(), text.len()) };
+    let corrupt = |text: &str| NotText::Damaged { line: line_at(text.as_bytes(), text.len()) };
     for character in char::decode_utf16(bytes.chunks_exact(2).map(|pair| unit(pair, encoding))) {
-        text.push(character.map_err(|_| damaged(&text))?);
+        text.push(character.map_err(|_| corrupt(&text))?);
     }
-    if bytes.len().is_multiple_of(2) { Ok(text) } else { Err(damaged(&text)) }
+    if bytes.len().is_multiple_of(2) { Ok(text) } else { Err(corrupt(&text)) }
 }
 
 /// Converts two bytes to a UTF-16 code unit.
@@ -93,13 +93,13 @@ pub fn unit(pair: &[u8], encoding: Encoding) -> u16 {
     if encoding == Encoding::Utf16Big { u16::from_be_bytes(pair) } else { u16::from_le_bytes(pair) }
 }
 
-fn with_plain_line_ends(text: &str) -> String {
+fn normalise_line_endings(text: &str) -> String {
     if text.contains('\r') { text.replace("\r\n", "\n").replace('\r', "\n") } else { text.to_owned() }
 }
 
 /// The 1-based line number of a byte offset. Recognises LF, CRLF and CR.
-fn line_at(text: &[u8], place: usize) -> usize {
-    let before = text.get(..place).unwrap_or(text);
+fn line_at(text: &[u8], offset: usize) -> usize {
+    let before = text.get(..offset).unwrap_or(text);
     let ends = before.iter().zip(before.iter().skip(1).chain([&b' ']));
     ends.filter(|(byte, next)| **byte == b'\n' || **byte == b'\r' && **next != b'\n').count() + 1
 }
@@ -115,13 +115,13 @@ mod tests {
     }
 
     #[test]
-    fn the_same_text_comes_out_however_it_was_saved() {
+    fn normalises_encodings_and_line_endings() {
         let windows = TEXT.replace('\n', "\r\n");
         for saved in [
             TEXT.as_bytes().to_vec(),
             windows.clone().into_bytes(),
             TEXT.replace('\n', "\r").into_bytes(),
-            [MARK, windows.as_bytes()].concat(),
+            [BOM, windows.as_bytes()].concat(),
             utf16(&windows, u16::to_le_bytes),
             utf16(TEXT, u16::to_be_bytes),
         ] {
@@ -131,17 +131,17 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_read_for_certain_is_refused_with_its_line() {
+    fn rejects_undecodable_input_with_line_number() {
         let unmarked: Vec<u8> = TEXT.encode_utf16().flat_map(u16::to_le_bytes).collect();
         let cut_off = utf16("a\nb", u16::to_le_bytes);
-        for (saved, wrong) in [
+        for (saved, error) in [
             (&b"a\r\nb\rgr\xfc\xdfe\n"[..], NotText::Other { line: 3 }),
             (&b"a\nb\0c"[..], NotText::Binary { line: 2 }),
             (&unmarked, NotText::Unmarked),
             (&cut_off[..cut_off.len() - 1], NotText::Damaged { line: 2 }),
             (&b"\xff\xfe\0\0a\0\0\0"[..], NotText::Utf32),
         ] {
-            assert_eq!(decode(saved), Err(wrong), "{saved:x?}");
+            assert_eq!(decode(saved), Err(error), "{saved:x?}");
         }
     }
 
@@ -149,8 +149,8 @@ mod tests {
         #![proptest_config(seeded())]
 
         #[test]
-        fn no_bytes_make_the_reader_panic(bytes: Vec<u8>, mark in 0_usize..4) {
-            let marks: [&[u8]; 4] = [b"", MARK, &[0xff, 0xfe], &[0xfe, 0xff]];
+        fn decoding_never_panics(bytes: Vec<u8>, mark in 0_usize..4) {
+            let marks: [&[u8]; 4] = [b"", BOM, &[0xff, 0xfe], &[0xfe, 0xff]];
             if let Ok(text) = decode(&[marks[mark], &bytes].concat()) {
                 assert!(!text.contains('\r') && !text.contains('\0'));
             }

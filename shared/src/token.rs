@@ -65,14 +65,14 @@ impl fmt::Debug for PartitionId {
 
 /// An invalid partition count.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the partition count must be a power of two from {min} to {max}; {count} is {wrong}", min = Partitions::MIN, max = Partitions::MAX, wrong = wrong(*.count))]
+#[error("the partition count must be a power of two from {min} to {max}; {count} is {problem}", min = Partitions::MIN, max = Partitions::MAX, problem = problem(*.count))]
 pub struct NotPartitions {
     /// The requested count.
     pub count: u32,
 }
 
 /// Explains why a partition count is invalid.
-fn wrong(count: u32) -> &'static str {
+fn problem(count: u32) -> &'static str {
     match count {
         ..Partitions::MIN => "too few",
         count if count > Partitions::MAX => "too many",
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn the_same_key_of_another_bucket_lies_elsewhere() {
+    fn token_depends_on_bucket() {
         let key = Key::new("cart:42").unwrap();
         assert_ne!(Token::of(BucketId(1), &key), Token::of(BucketId(2), &key));
     }

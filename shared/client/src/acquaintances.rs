@@ -14,10 +14,10 @@ use serde::{Deserialize, Serialize};
 use shared::id::{ClusterId, Name};
 
 /// Maximum number of cached peers to try after the profile's addresses. Only one has to respond.
-const ASKED_MAX: usize = 8;
+const FALLBACK_PEERS_MAX: usize = 8;
 
 /// Maximum number of cached peers.
-const KEPT_MAX: usize = 64;
+const CACHED_PEERS_MAX: usize = 64;
 
 /// The cached member addresses of one cluster.
 #[derive(Debug, Default)]
@@ -43,7 +43,7 @@ pub struct LastSeen {
 }
 
 #[derive(Default, Serialize, Deserialize)]
-struct Sightings {
+struct LastSeenFile {
     members: Vec<LastSeen>,
 }
 
@@ -59,19 +59,20 @@ impl Acquaintances {
 
     fn read(path: PathBuf) -> Self {
         let text = files::read_text(&path).unwrap_or_default();
-        let known = text.lines().filter_map(|line| line.parse().ok()).take(KEPT_MAX).collect();
+        let known = text.lines().filter_map(|line| line.parse().ok()).take(CACHED_PEERS_MAX).collect();
         Self { path: Some(path), known }
     }
 
     /// Returns `addresses`, followed by a few cached peers.
     pub fn behind(&self, addresses: &[String]) -> Vec<String> {
-        let met = self.known.iter().map(SocketAddr::to_string).filter(|met| !addresses.contains(met));
-        addresses.iter().cloned().chain(met.take(ASKED_MAX)).collect()
+        let cached =
+            self.known.iter().map(SocketAddr::to_string).filter(|cached| !addresses.contains(cached));
+        addresses.iter().cloned().chain(cached.take(FALLBACK_PEERS_MAX)).collect()
     }
 
     /// Replaces and saves the cached addresses. Does nothing if `members` is empty or unchanged.
     pub fn meet(&mut self, members: impl IntoIterator<Item = SocketAddr>) {
-        let mut members: Vec<SocketAddr> = members.into_iter().take(KEPT_MAX).collect();
+        let mut members: Vec<SocketAddr> = members.into_iter().take(CACHED_PEERS_MAX).collect();
         members.sort_unstable();
         if members.is_empty() || members == self.known {
             return;
@@ -86,12 +87,12 @@ impl Acquaintances {
     /// Loads the member details that [`Self::see`] saved.
     pub fn last_seen(&self) -> Vec<LastSeen> {
         let text = self.path.as_ref().and_then(|path| files::read_text(&path.with_extension("toml")).ok());
-        text.and_then(|text| toml::from_str::<Sightings>(&text).ok()).unwrap_or_default().members
+        text.and_then(|text| toml::from_str::<LastSeenFile>(&text).ok()).unwrap_or_default().members
     }
 
     /// Saves member details, to be shown when no node responds.
     pub fn see(&self, members: Vec<LastSeen>) {
-        if let (Some(path), Ok(text)) = (&self.path, toml::to_string(&Sightings { members }))
+        if let (Some(path), Ok(text)) = (&self.path, toml::to_string(&LastSeenFile { members }))
             && let Err(error) = write(&path.with_extension("toml"), &text)
         {
             tracing::debug!(%error, "cannot save when members were last seen");
@@ -102,9 +103,9 @@ impl Acquaintances {
 fn write(path: &Path, text: &str) -> io::Result<()> {
     fs::create_dir_all(path.parent().unwrap_or(path))?;
     // Several tools may write at the same time; the last one wins.
-    let beside = path.with_extension(std::process::id().to_string());
-    fs::write(&beside, text)?;
-    fs::rename(&beside, path)
+    let temp_path = path.with_extension(std::process::id().to_string());
+    fs::write(&temp_path, text)?;
+    fs::rename(&temp_path, path)
 }
 
 #[cfg(test)]
@@ -112,19 +113,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn members_are_remembered_behind_those_of_the_profile() {
+    fn cached_peers_follow_profile_addresses() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("members/c1");
         let at = |port: u16| SocketAddr::from(([10, 0, 0, 1], port));
-        let mut met = Acquaintances::read(path.clone());
+        let mut cached = Acquaintances::read(path.clone());
         let profile = ["10.0.0.1:1".to_owned()];
-        assert_eq!(met.behind(&profile), profile);
-        met.meet([at(2), at(1)]);
+        assert_eq!(cached.behind(&profile), profile);
+        cached.meet([at(2), at(1)]);
         assert_eq!(Acquaintances::read(path.clone()).behind(&profile), ["10.0.0.1:1", "10.0.0.1:2"]);
-        met.meet([]);
-        met.meet((1..=100).map(at));
+        cached.meet([]);
+        cached.meet((1..=100).map(at));
         fs::write(&path, format!("nonsense\n{}", fs::read_to_string(&path).unwrap())).unwrap();
         let read = Acquaintances::read(path);
-        assert_eq!((read.known.len(), read.behind(&profile).len()), (KEPT_MAX, 1 + ASKED_MAX));
+        assert_eq!(
+            (read.known.len(), read.behind(&profile).len()),
+            (CACHED_PEERS_MAX, 1 + FALLBACK_PEERS_MAX)
+        );
     }
 }

@@ -10,17 +10,17 @@ use tokio::time::{Instant, timeout_at};
 use crate::error::ClientError;
 
 /// How long to wait for the remaining lookups after the first one succeeds.
-const FOR_OTHERS: Duration = Duration::from_millis(300);
+const LOOKUP_GRACE: Duration = Duration::from_millis(300);
 
 /// The timeout for all lookups, equal to the default request timeout.
-const LOOKUP_MAX: Duration = Duration::from_secs(10);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Resolves `host:port` strings to socket addresses, in order and without duplicates.
 ///
 /// Lookups run concurrently. Once one succeeds, those that fail or are slow are skipped, because a profile
 /// often lists nodes that are down.
 pub async fn resolve(texts: &[String]) -> Result<Vec<SocketAddr>, ClientError> {
-    resolve_within(texts, LOOKUP_MAX).await
+    resolve_within(texts, LOOKUP_TIMEOUT).await
 }
 
 /// Like [`resolve`], with a custom timeout.
@@ -28,21 +28,21 @@ pub(crate) async fn resolve_within(
     texts: &[String],
     limit: Duration,
 ) -> Result<Vec<SocketAddr>, ClientError> {
-    let mut asked = JoinSet::new();
-    for (place, text) in texts.iter().cloned().enumerate() {
-        asked.spawn(async move { (place, resolve_one(&text).await) });
+    let mut lookups = JoinSet::new();
+    for (index, text) in texts.iter().cloned().enumerate() {
+        lookups.spawn(async move { (index, resolve_one(&text).await) });
     }
-    let (mut found, mut wrong) = (BTreeMap::new(), BTreeMap::new());
+    let (mut found, mut errors) = (BTreeMap::new(), BTreeMap::new());
     let mut until = Instant::now() + limit;
-    while let Ok(Some(answer)) = timeout_at(until, asked.join_next()).await {
+    while let Ok(Some(answer)) = timeout_at(until, lookups.join_next()).await {
         match answer {
-            Ok((place, Ok(addresses))) => {
-                found.insert(place, addresses);
-                until = until.min(Instant::now() + FOR_OTHERS);
+            Ok((index, Ok(addresses))) => {
+                found.insert(index, addresses);
+                until = until.min(Instant::now() + LOOKUP_GRACE);
             }
-            Ok((place, Err(error))) => {
+            Ok((index, Err(error))) => {
                 tracing::warn!(%error, "skipping an address");
-                wrong.insert(place, error);
+                errors.insert(index, error);
             }
             Err(error) => tracing::debug!(%error, "DNS lookup task failed"),
         }
@@ -50,7 +50,7 @@ pub(crate) async fn resolve_within(
     let mut seen = BTreeSet::new();
     let found: Vec<SocketAddr> =
         found.into_values().flatten().filter(|address| seen.insert(*address)).collect();
-    match (found.is_empty(), wrong.into_values().next(), texts.first()) {
+    match (found.is_empty(), errors.into_values().next(), texts.first()) {
         (false, ..) => Ok(found),
         (true, Some(error), _) => Err(error),
         (true, None, Some(text)) => Err(bad(text, format!("DNS lookup timed out after {limit:.1?}"))),
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_no_address_is_passed_over_or_named() {
+    async fn invalid_address_is_skipped_or_reported() {
         let texts = ["no port here".to_owned(), "127.0.0.1:1".to_owned()];
         assert_eq!(resolve(&texts).await.unwrap().len(), 1);
         let error = resolve(&texts[..1]).await.unwrap_err();

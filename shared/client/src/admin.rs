@@ -11,7 +11,7 @@ use shared::wire::admin::{Admin, Done, Init};
 use shared::wire::control::{Command, Extension};
 use shared::wire::replication::PlanQuery;
 
-use crate::channel::{Channel, Wrong};
+use crate::channel::{Channel, ChannelError};
 use crate::error::{Attempt, ClientError, Trouble};
 use crate::profile::Profile;
 use crate::settings::Settings;
@@ -59,17 +59,18 @@ impl Administrator {
     pub async fn init(&self, address: SocketAddr, init: Init) -> Result<u64, ClientError> {
         match self.ask(address, &Admin::Init(init)).await? {
             Done::Initialised { version } => Ok(version),
-            _ => {
-                Err(Wrong::strange(Attempt { node: address.to_string(), trouble: strange() })
-                    .into_error(true))
-            }
+            _ => Err(ChannelError::unexpected_response(Attempt {
+                node: address.to_string(),
+                trouble: unexpected_response(),
+            })
+            .into_error(true)),
         }
     }
 
     /// Sends a change to the node at an address.
     pub async fn ask(&self, address: SocketAddr, change: &Admin) -> Result<Done, ClientError> {
         let asked = self.channel.ask(address, change, self.channel.timeout).await;
-        asked.map_err(|wrong| wrong.into_error(true))
+        asked.map_err(|error| error.into_error(true))
     }
 
     /// Sends a change to the first of these nodes that accepts it. The next is tried only if the previous one
@@ -94,28 +95,28 @@ impl Administrator {
     }
 
     async fn first_of(&self, addresses: &[SocketAddr], change: &impl Serialize) -> Result<Done, ClientError> {
-        let mut in_vain = Vec::new();
+        let mut failures = Vec::new();
         for address in addresses {
             match self.channel.ask(*address, change, self.channel.timeout).await {
                 Ok(done) => return Ok(done),
-                Err(wrong) if !is_for_another(&wrong) => return Err(wrong.into_error(true)),
-                Err(wrong) => in_vain.push(wrong),
+                Err(error) if !can_fail_over(&error) => return Err(error.into_error(true)),
+                Err(error) => failures.push(error),
             }
         }
-        Err(Wrong::all_into_error(in_vain))
+        Err(ChannelError::all_into_error(failures))
     }
 }
 
 /// Whether the change was certainly not applied, and another node might accept it.
-fn is_for_another(wrong: &Wrong) -> bool {
-    match wrong.failure() {
+fn can_fail_over(error: &ChannelError) -> bool {
+    match error.failure() {
         Some(Failure::Waiting { .. } | Failure::Busy { .. } | Failure::Stopping { .. }) => true,
         Some(_) => false,
-        None => !wrong.may_be_done(),
+        None => !error.may_be_applied(),
     }
 }
 
-fn strange() -> Trouble {
+fn unexpected_response() -> Trouble {
     Trouble::Strange("the response does not match the request".to_owned())
 }
 
@@ -126,15 +127,15 @@ mod tests {
     use dynamo_transport::Subject;
 
     use super::*;
-    use crate::fixture::{Fixture, brisk};
+    use crate::fixture::{Fixture, test_settings};
 
     #[tokio::test]
-    async fn the_next_is_asked_for_a_change_only_where_the_first_certainly_did_nothing() {
+    async fn change_fails_over_only_if_not_applied() {
         let fixture = Fixture::of(3);
         let asked: Arc<Mutex<Vec<usize>>> = Arc::default();
-        let heard = Arc::clone(&asked);
+        let received = Arc::clone(&asked);
         *fixture.shared.admin.lock().unwrap() = Box::new(move |number, _| {
-            heard.lock().unwrap().push(number);
+            received.lock().unwrap().push(number);
             Some(match number {
                 0 => Err(Failure::Stopping { node: "n1".into() }),
                 1 => Err(Failure::Conflict { reason: "somebody else was first".into() }),
@@ -142,7 +143,7 @@ mod tests {
             })
         });
         let root = fixture.credentials(&Subject::Admin("root".parse().unwrap()));
-        let admin = Administrator::connect_with(&fixture.addresses(), &root, &brisk()).await.unwrap();
+        let admin = Administrator::connect_with(&fixture.addresses(), &root, &test_settings()).await.unwrap();
         let pause = Admin::Pause { pause: true };
         let error = admin.ask_first_of(admin.addresses(), &pause).await.unwrap_err();
         assert_eq!(error.to_string(), "somebody else was first");

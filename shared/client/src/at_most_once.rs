@@ -12,9 +12,9 @@ use shared::token::Token;
 use shared::wire::rpc::Verb;
 use tokio::time::{Instant, sleep_until};
 
-use crate::client::{Client, call, is_for_another};
+use crate::client::{Client, call, can_fail_over};
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
-use crate::request::call::{Call, Completed, deadline_after, failed, verdict};
+use crate::request::call::{Call, Completed, deadline_after, failed, final_error};
 use crate::request::route::Candidate;
 
 /// A node that completed an update this recently is not probed.
@@ -61,7 +61,7 @@ impl Client {
             }
             sleep_until(next_at).await;
         }
-        Err(verdict(Attempts(failover.failures), false))
+        Err(final_error(Attempts(failover.failures), false))
     }
 }
 
@@ -86,7 +86,7 @@ impl Failover<'_> {
                     dispatcher.last_updates().insert(completed.from.address, Instant::now());
                     return Ok(Some(completed));
                 }
-                Err(error) if is_for_another(&error) => self.failures.extend(error.into_attempts().0),
+                Err(error) if can_fail_over(&error) => self.failures.extend(error.into_attempts().0),
                 Err(error) => return Err(error),
             }
         }
@@ -102,11 +102,8 @@ impl Failover<'_> {
             return Ok(node.clone());
         }
         // Dead nodes must not use up the time for another round on the live ones.
-        let timeout = if self.failures.is_empty() {
-            Duration::MAX
-        } else {
-            dispatcher.timeouts(Duration::MAX).to_answer
-        };
+        let timeout =
+            if self.failures.is_empty() { Duration::MAX } else { dispatcher.timeouts(Duration::MAX).total };
         let deadline = self.retry_until.min(deadline_after(timeout));
         Ok(self.client.ask_any(nodes.to_vec(), Verb::Map { known_version: u64::MAX }, deadline).await?.from)
     }

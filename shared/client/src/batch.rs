@@ -63,7 +63,7 @@ struct Routed {
 #[derive(Default)]
 struct Attempted {
     outcome: Option<BatchOutcome>,
-    maybe_done: bool,
+    maybe_applied: bool,
 }
 
 /// The items of one request, with their positions in the caller's list.
@@ -112,7 +112,7 @@ impl Client {
     ) -> Vec<Result<Got, ClientError>> {
         let (mut gets, mut items) = (Vec::new(), Vec::new());
         for (bucket, key) in keys {
-            let get = self.get_of(bucket, key, options).await.map(|(_, get)| get);
+            let get = self.build_get(bucket, key, options).await.map(|(_, get)| get);
             items.push(get.as_ref().ok().map(|get| Routed {
                 token: Token::of(get.bucket, key),
                 suits_any_owner: true,
@@ -142,7 +142,7 @@ impl Client {
         for BatchWrite { bucket, key, value, options, origin, needs_first_owner } in writes {
             // A put without a context replaces a deletion only if its coordinator has seen it, so both go to the same one.
             let suits_any_owner = options.context.is_some() && !needs_first_owner;
-            let put = self.put_of(&bucket, &key, value, &options).await;
+            let put = self.build_put(&bucket, &key, value, &options).await;
             let put = put.and_then(|(_, put)| Ok((request_id()?, self.stamping(origin), put)));
             items.push(put.as_ref().ok().map(|(id, stamping, put)| Routed {
                 token: Token::of(put.bucket, &key),
@@ -223,11 +223,11 @@ impl<'a> Batch<'a> {
         let deadline = self.deadline - (self.deadline - Instant::now()) / 2;
         let call =
             Call { options: self.options, ..Call::new(RequestId(0), self.sent_ms, Verb::Batch(group.items)) };
-        let (outcomes, maybe_done) = match self.client.run(call, nodes, deadline).await {
-            Ok(Completed { answer: Answer::Batch(outcomes), maybe_done_elsewhere, .. })
+        let (outcomes, maybe_applied) = match self.client.run(call, nodes, deadline).await {
+            Ok(Completed { answer: Answer::Batch(outcomes), maybe_applied_elsewhere, .. })
                 if outcomes.len() == group.positions.len() =>
             {
-                (outcomes, maybe_done_elsewhere)
+                (outcomes, maybe_applied_elsewhere)
             }
             Ok(_) | Err(ClientError::OutcomeUnknown { .. }) => (Vec::new(), true),
             Err(_) => (Vec::new(), false),
@@ -236,7 +236,7 @@ impl<'a> Batch<'a> {
         group
             .positions
             .into_iter()
-            .map(|position| (position, Attempted { outcome: outcomes.next(), maybe_done }))
+            .map(|position| (position, Attempted { outcome: outcomes.next(), maybe_applied }))
             .collect()
     }
 
@@ -245,7 +245,7 @@ impl<'a> Batch<'a> {
         (id, stamping, put): (RequestId, Stamping, Put),
         first: Attempted,
     ) -> Result<Written, ClientError> {
-        let (stamping, maybe_done) = match first.outcome {
+        let (stamping, maybe_applied) = match first.outcome {
             None => (stamping, false),
             Some(BatchOutcome::Failed(failure)) => (stamping, failure.outcome() == Outcome::Unknown),
             Some(BatchOutcome::Outranked(rank)) => (Stamping::Above(rank), true),
@@ -254,6 +254,6 @@ impl<'a> Batch<'a> {
         let token = Token::of(put.bucket, &put.key);
         let call = Call { options: stamping.into(), ..Call::new(id, self.sent_ms, Verb::Put(put)) };
         let written = self.client.send_put(self.map, token, call, self.deadline).await;
-        if maybe_done || first.maybe_done { written.map_err(outcome_unknown) } else { written }
+        if maybe_applied || first.maybe_applied { written.map_err(outcome_unknown) } else { written }
     }
 }

@@ -20,19 +20,19 @@ use crate::error::{Attempt, Attempts, ClientError, Trouble};
 use crate::look::{Answers, Observer};
 
 /// The timeout for a node that its peers report down. Long enough to reach one that has just restarted.
-const DOWN_MAX: Duration = Duration::from_millis(200);
+const DOWN_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// The timeout for a suspect node.
-const SUSPECT_MAX: Duration = Duration::from_secs(1);
+const SUSPECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How often to recheck the liveness of nodes that have not responded yet.
-const LOOK_AGAIN: Duration = Duration::from_millis(200);
+const LIVENESS_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The request timeout for a node: `within`, or less if the node is suspect or down.
 pub fn patience(liveness: Option<Liveness>, within: Duration) -> Duration {
     match liveness {
-        Some(Liveness::Down) => within.min(DOWN_MAX),
-        Some(Liveness::Suspect) => within.min(SUSPECT_MAX),
+        Some(Liveness::Down) => within.min(DOWN_TIMEOUT),
+        Some(Liveness::Suspect) => within.min(SUSPECT_TIMEOUT),
         Some(Liveness::Up) | None => within,
     }
 }
@@ -52,29 +52,29 @@ pub fn each<'a>(
 
 impl Observer {
     /// Queries nodes concurrently, each with its own timeout. Returns the responses in input order.
-    pub async fn ask_each(&self, asked: &[(SocketAddr, Duration)], look: &Look) -> Answers<Seen> {
+    pub async fn ask_each(&self, targets: &[(SocketAddr, Duration)], look: &Look) -> Answers<Seen> {
         let ask = |&(address, within)| async move {
             (address, self.clone().with_timeout(within).ask(address, look.clone()).await)
         };
-        join_all(asked.iter().map(ask)).await
+        join_all(targets.iter().map(ask)).await
     }
 
     /// Like [`Self::ask_each`], but converts each response with `read`. If that returns `None`, the result is
     /// [`ClientError::Strange`].
     pub async fn each_of<T>(
         &self,
-        asked: &[(SocketAddr, Duration)],
+        targets: &[(SocketAddr, Duration)],
         look: &Look,
         read: impl Fn(Seen) -> Option<T>,
     ) -> Answers<T> {
-        let strange = |address| {
+        let unexpected_response = |address| {
             let reason = "the response does not match the request".to_owned();
             ClientError::Strange { address, reason }
         };
-        let answers = self.ask_each(asked, look).await.into_iter();
+        let answers = self.ask_each(targets, look).await.into_iter();
         answers
             .map(|(address, answer)| {
-                (address, answer.and_then(|seen| read(seen).ok_or_else(|| strange(address))))
+                (address, answer.and_then(|seen| read(seen).ok_or_else(|| unexpected_response(address))))
             })
             .collect()
     }
@@ -82,52 +82,52 @@ impl Observer {
     /// Fetches the status of each node, with per-node timeouts.
     ///
     /// Stops waiting for a node once its peers report it down, since it may have failed just before the call.
-    pub async fn status_of_each(&self, asked: &[(SocketAddr, Duration)]) -> Answers<NodeStatus> {
+    pub async fn status_of_each(&self, targets: &[(SocketAddr, Duration)]) -> Answers<NodeStatus> {
         let began = Instant::now();
-        let (mut asking, mut answers) = (JoinSet::new(), BTreeMap::new());
-        for (place, (address, within)) in asked.iter().copied().enumerate() {
+        let (mut tasks, mut answers) = (JoinSet::new(), BTreeMap::new());
+        for (index, (address, within)) in targets.iter().copied().enumerate() {
             let observer = self.clone().with_timeout(within);
-            asking.spawn(async move { (place, observer.status(address).await) });
+            tasks.spawn(async move { (index, observer.status(address).await) });
         }
-        let mut again = interval_at(began + LOOK_AGAIN, LOOK_AGAIN);
-        while answers.len() < asked.len() && !asking.is_empty() {
+        let mut again = interval_at(began + LIVENESS_POLL_INTERVAL, LIVENESS_POLL_INTERVAL);
+        while answers.len() < targets.len() && !tasks.is_empty() {
             tokio::select! {
-                Some(answered) = asking.join_next() => match answered {
-                    Ok((place, answer)) => { answers.insert(place, answer); }
+                Some(answered) = tasks.join_next() => match answered {
+                    Ok((index, answer)) => { answers.insert(index, answer); }
                     Err(error) => tracing::debug!(%error, "request task failed"),
                 },
                 _ = again.tick() => {
-                    let Some(view) = self.view_of_one(asked, &answers).await else { continue };
-                    for (place, (address, _)) in asked.iter().enumerate() {
-                        let is_gone = || began.elapsed() >= patience(liveness_at(&view, *address), Duration::MAX);
-                        if !answers.contains_key(&place) && is_gone() {
-                            answers.insert(place, Err(silent(*address, began.elapsed())));
+                    let Some(view) = self.view_from_first_responder(targets, &answers).await else { continue };
+                    for (index, (address, _)) in targets.iter().enumerate() {
+                        let is_timed_out = || began.elapsed() >= patience(liveness_at(&view, *address), Duration::MAX);
+                        if !answers.contains_key(&index) && is_timed_out() {
+                            answers.insert(index, Err(timeout_error(*address, began.elapsed())));
                         }
                     }
                 }
                 else => break,
             }
         }
-        asked
+        targets
             .iter()
             .enumerate()
-            .map(|(place, (address, _))| {
-                let answer = answers.remove(&place);
-                (*address, answer.unwrap_or_else(|| Err(silent(*address, began.elapsed()))))
+            .map(|(index, (address, _))| {
+                let answer = answers.remove(&index);
+                (*address, answer.unwrap_or_else(|| Err(timeout_error(*address, began.elapsed()))))
             })
             .collect()
     }
 
     /// Fetches the current cluster view from the first node that has responded.
-    async fn view_of_one(
+    async fn view_from_first_responder(
         &self,
-        asked: &[(SocketAddr, Duration)],
+        targets: &[(SocketAddr, Duration)],
         answers: &BTreeMap<usize, Result<NodeStatus, ClientError>>,
     ) -> Option<ClusterView> {
-        let mut there =
-            asked.iter().enumerate().filter(|(place, _)| answers.get(place).is_some_and(Result::is_ok));
-        let (_, (address, _)) = there.next()?;
-        match self.clone().with_timeout(LOOK_AGAIN).ask(*address, Look::Cluster).await {
+        let mut responders =
+            targets.iter().enumerate().filter(|(index, _)| answers.get(index).is_some_and(Result::is_ok));
+        let (_, (address, _)) = responders.next()?;
+        match self.clone().with_timeout(LIVENESS_POLL_INTERVAL).ask(*address, Look::Cluster).await {
             Ok(Seen::Cluster(view)) => Some(*view),
             _ => None,
         }
@@ -138,7 +138,7 @@ fn liveness_at(view: &ClusterView, address: SocketAddr) -> Option<Liveness> {
     view.nodes.iter().find(|node| node.address == address).and_then(|node| node.liveness)
 }
 
-fn silent(address: SocketAddr, since: Duration) -> ClientError {
+fn timeout_error(address: SocketAddr, since: Duration) -> ClientError {
     let attempt = Attempt { node: address.to_string(), trouble: Trouble::Silent(since) };
     ClientError::NoNodeReachable { attempts: Attempts(vec![attempt]) }
 }
@@ -148,8 +148,8 @@ pub type Remembered = Result<Vec<Sample>, ClientError>;
 
 impl Observer {
     /// Fetches the repair status of each node, with per-node timeouts.
-    pub async fn repair_of_each(&self, asked: &[(SocketAddr, Duration)]) -> Answers<RepairStatus> {
-        self.each_of(asked, &Look::Repair, |seen| match seen {
+    pub async fn repair_of_each(&self, targets: &[(SocketAddr, Duration)]) -> Answers<RepairStatus> {
+        self.each_of(targets, &Look::Repair, |seen| match seen {
             Seen::Repair(repair) => Some(*repair),
             _ => None,
         })
@@ -157,8 +157,8 @@ impl Observer {
     }
 
     /// Fetches the identity of each node, with per-node timeouts.
-    pub async fn whoami_of_each(&self, asked: &[(SocketAddr, Duration)]) -> Answers<Whoami> {
-        self.each_of(asked, &Look::Whoami, |seen| match seen {
+    pub async fn whoami_of_each(&self, targets: &[(SocketAddr, Duration)]) -> Answers<Whoami> {
+        self.each_of(targets, &Look::Whoami, |seen| match seen {
             Seen::Whoami(whoami) => Some(whoami),
             _ => None,
         })
@@ -166,8 +166,8 @@ impl Observer {
     }
 
     /// Fetches the incoming and outgoing transfers of each node, with per-node timeouts.
-    pub async fn transfers_of_each(&self, asked: &[(SocketAddr, Duration)]) -> Answers<Vec<Transfer>> {
-        self.each_of(asked, &Look::Transfers, |seen| match seen {
+    pub async fn transfers_of_each(&self, targets: &[(SocketAddr, Duration)]) -> Answers<Vec<Transfer>> {
+        self.each_of(targets, &Look::Transfers, |seen| match seen {
             Seen::Transfers(transfers) => Some(transfers),
             _ => None,
         })
@@ -175,21 +175,21 @@ impl Observer {
     }
 
     /// Fetches each node's telemetry history from `since` on. A node's timeout applies to each page.
-    pub async fn memory_of_each(&self, asked: &[(SocketAddr, Duration)], since: Since) -> Vec<Remembered> {
+    pub async fn memory_of_each(&self, targets: &[(SocketAddr, Duration)], since: Since) -> Vec<Remembered> {
         let ask = |&(address, within)| async move {
-            self.clone().with_timeout(within).memory(address, since).await
+            self.clone().with_timeout(within).history(address, since).await
         };
-        join_all(asked.iter().map(ask)).await
+        join_all(targets.iter().map(ask)).await
     }
 
     /// Fetches one node's telemetry history. The page count is capped, in case the node always reports more.
-    async fn memory(&self, address: SocketAddr, mut since: Since) -> Remembered {
+    async fn history(&self, address: SocketAddr, mut since: Since) -> Remembered {
         const PAGES_MAX: usize = 64;
         let mut samples = Vec::new();
         for _ in 0..PAGES_MAX {
             let page = self.telemetry(address, since).await?;
-            let strange = |reason: String| ClientError::Strange { address, reason };
-            samples.extend(page.unpack().map_err(|wrong| strange(wrong.to_string()))?);
+            let unexpected_response = |reason: String| ClientError::Strange { address, reason };
+            samples.extend(page.unpack().map_err(|error| unexpected_response(error.to_string()))?);
             if !page.has_more {
                 break;
             }
@@ -208,7 +208,7 @@ mod tests {
     use shared::wire::look::{Counters, StoreStatus};
 
     use super::*;
-    use crate::fixture::{Fixture, brisk};
+    use crate::fixture::{Fixture, test_settings};
     use crate::sample;
 
     fn status(node: u64, address: SocketAddr) -> NodeStatus {
@@ -280,28 +280,29 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn whoever_died_a_moment_ago_is_given_up_once_others_see_it() {
+    async fn stops_waiting_once_peers_report_a_node_down() {
         let fixture = Fixture::of(3);
         let operator = fixture.credentials(&Subject::Operator("observer".parse().unwrap()));
-        let observer = Observer::connect_with(&fixture.addresses(), &operator, &brisk()).await.unwrap();
+        let observer =
+            Observer::connect_with(&fixture.addresses(), &operator, &test_settings()).await.unwrap();
         let at: Vec<SocketAddr> = observer.addresses().to_vec();
-        let told = at.clone();
+        let addresses = at.clone();
         *fixture.shared.look.lock().unwrap() = Box::new(move |number, look| match (number, look) {
             (2, _) => None,
             (number, Look::Status) => {
-                Some(Ok(Seen::Status(Box::new(status(number as u64 + 1, told[number])))))
+                Some(Ok(Seen::Status(Box::new(status(number as u64 + 1, addresses[number])))))
             }
-            _ => Some(Ok(Seen::Cluster(Box::new(view_without(told[2]))))),
+            _ => Some(Ok(Seen::Cluster(Box::new(view_without(addresses[2]))))),
         });
         // The test hangs unless this timeout is cut short.
-        let asked: Vec<_> = at.iter().map(|address| (*address, Duration::from_hours(1))).collect();
-        let answers = observer.status_of_each(&asked).await;
+        let targets: Vec<_> = at.iter().map(|address| (*address, Duration::from_hours(1))).collect();
+        let answers = observer.status_of_each(&targets).await;
         assert_eq!(answers.iter().map(|(address, _)| *address).collect::<Vec<_>>(), at);
         assert_eq!(answers.iter().map(|(_, answer)| answer.is_ok()).collect::<Vec<_>>(), [true, true, false]);
     }
 
     #[test]
-    fn whoever_is_down_is_not_waited_for_as_long() {
+    fn down_nodes_get_a_shorter_timeout() {
         let long = Duration::from_secs(10);
         assert_eq!(patience(Some(Liveness::Up), long), long);
         assert_eq!(patience(None, long), long);

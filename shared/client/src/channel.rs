@@ -14,7 +14,7 @@ use crate::address::resolve_within;
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
 use crate::profile::Profile;
 use crate::request::attempt::{is_known_unapplied, too_old};
-use crate::request::call::{deadline_after, verdict};
+use crate::request::call::{deadline_after, final_error};
 use crate::settings::Settings;
 
 /// A connection pool for one plane.
@@ -27,17 +27,17 @@ pub(crate) struct Channel {
 }
 
 /// A failed request to one node.
-pub(crate) struct Wrong {
+pub(crate) struct ChannelError {
     attempt: Attempt,
     /// Whether the request may have been applied.
-    maybe_done: bool,
+    maybe_applied: bool,
     reached: bool,
 }
 
-impl Wrong {
+impl ChannelError {
     /// An unexpected response to a read-only request.
-    pub(crate) fn strange(attempt: Attempt) -> Self {
-        Self { attempt, maybe_done: false, reached: true }
+    pub(crate) fn unexpected_response(attempt: Attempt) -> Self {
+        Self { attempt, maybe_applied: false, reached: true }
     }
 
     /// The error that the node returned, if any.
@@ -48,23 +48,23 @@ impl Wrong {
         }
     }
 
-    pub(crate) fn may_be_done(&self) -> bool {
-        self.maybe_done
+    pub(crate) fn may_be_applied(&self) -> bool {
+        self.maybe_applied
     }
 
-    /// `changes` says whether the request modifies state, in which case its outcome may be unknown.
-    pub(crate) fn into_error(self, changes: bool) -> ClientError {
+    /// `is_write` says whether the request modifies state, in which case its outcome may be unknown.
+    pub(crate) fn into_error(self, is_write: bool) -> ClientError {
         let attempts = Attempts(vec![self.attempt]);
-        if changes && self.maybe_done {
+        if is_write && self.maybe_applied {
             return ClientError::OutcomeUnknown { attempts };
         }
-        verdict(attempts, self.reached)
+        final_error(attempts, self.reached)
     }
 
     /// Combines the failures of attempts that changed nothing.
     pub(crate) fn all_into_error(all: Vec<Self>) -> ClientError {
-        let reached = all.iter().any(|wrong| wrong.reached);
-        verdict(Attempts(all.into_iter().map(|wrong| wrong.attempt).collect()), reached)
+        let reached = all.iter().any(|failed| failed.reached);
+        final_error(Attempts(all.into_iter().map(|failed| failed.attempt).collect()), reached)
     }
 }
 
@@ -101,28 +101,28 @@ impl Channel {
     pub(crate) async fn ask<Q: Serialize, A: DeserializeOwned>(
         &self,
         address: SocketAddr,
-        question: &Q,
+        request: &Q,
         timeout: Duration,
-    ) -> Result<A, Wrong> {
+    ) -> Result<A, ChannelError> {
         let deadline = deadline_after(timeout);
-        let wrong = |trouble, maybe_done, reached| Wrong {
+        let failed = |trouble, maybe_applied, reached| ChannelError {
             attempt: Attempt { node: address.to_string(), trouble },
-            maybe_done,
+            maybe_applied,
             reached,
         };
         let connection = self
             .pool
             .connection(address, self.plane, deadline)
             .await
-            .map_err(|error| wrong(Trouble::Link(error), false, false))?;
+            .map_err(|error| failed(Trouble::Link(error), false, false))?;
         let protocol = connection.protocol();
-        let question = encode_for(protocol, question).map_err(|error| wrong(too_old(error), false, true))?;
-        let answer = connection.ask(question, deadline).await.map_err(|error| {
-            let maybe_done = !is_known_unapplied(&error);
-            wrong(Trouble::Link(error), maybe_done, true)
+        let request = encode_for(protocol, request).map_err(|error| failed(too_old(error), false, true))?;
+        let answer = connection.ask(request, deadline).await.map_err(|error| {
+            let maybe_applied = !is_known_unapplied(&error);
+            failed(Trouble::Link(error), maybe_applied, true)
         })?;
         let answer: Result<A, Failure> = decode_from(protocol, "answer", &answer)
-            .map_err(|error| wrong(Trouble::Strange(error.to_string()), true, true))?;
-        answer.map_err(|failure| wrong(Trouble::Failure(failure), false, true))
+            .map_err(|error| failed(Trouble::Strange(error.to_string()), true, true))?;
+        answer.map_err(|failure| failed(Trouble::Failure(failure), false, true))
     }
 }

@@ -29,11 +29,11 @@ use crate::request::route::{self, Candidate};
 use crate::settings::Settings;
 
 /// The delay before also dialling the next seed, while fetching the first cluster map.
-const FIRST_DIAL_MAX: Duration = Duration::from_millis(40);
+const SEED_DIAL_DELAY: Duration = Duration::from_millis(40);
 
 /// How long a request without retries queues under overload. If it failed immediately, a caller that retries
 /// in a loop would keep its thread from reading responses.
-const IMPATIENT_WAIT: Duration = Duration::from_millis(2);
+const NO_RETRY_QUEUE_TIMEOUT: Duration = Duration::from_millis(2);
 
 /// A client for one cluster. Clones are cheap and share connections and the cluster map.
 #[derive(Debug, Clone)]
@@ -70,8 +70,8 @@ impl Client {
         let seeds = resolve_within(addresses, settings.timeout).await?;
         let endpoint = Endpoint::dialer(credentials, settings.link.clone()).map_err(ClientError::Endpoint)?;
         // Any seed may be down, so fail over quickly.
-        let hasty = Settings { dial_max: FIRST_DIAL_MAX.min(settings.dial_max), ..settings.clone() };
-        let mut dispatcher = Dispatcher::new(Pool::new(endpoint), hasty);
+        let fast_failover = Settings { dial_max: SEED_DIAL_DELAY.min(settings.dial_max), ..settings.clone() };
+        let mut dispatcher = Dispatcher::new(Pool::new(endpoint), fast_failover);
         let deadline = deadline_after(settings.timeout);
         let candidates = seeds.iter().copied().map(Candidate::unnamed).collect();
         let map = fetch_map(&dispatcher, 0, Options::default(), candidates, deadline).await?;
@@ -133,7 +133,7 @@ impl Client {
     /// A counter is one sibling with its decimal value. A set or a map is an error: see [`types`](crate::types).
     pub async fn get(&self, bucket: &Name, key: &Key, options: &GetOptions) -> Result<Got, ClientError> {
         let deadline = self.deadline(options.timeout);
-        let (map, get) = self.get_of(bucket, key, options).await?;
+        let (map, get) = self.build_get(bucket, key, options).await?;
         self.send_get(&map, get, Options::default(), deadline).await
     }
 
@@ -147,19 +147,19 @@ impl Client {
         let token = Token::of(get.bucket, &get.key);
         match self.ask(map, token, Call { options, ..call(Verb::Get(get))? }, deadline).await? {
             Completed { answer: Answer::Got(got), .. } => Ok(got),
-            other => Err(strange(&other)),
+            other => Err(unexpected_response(&other)),
         }
     }
 
     /// Validates and builds a get request, and returns it with the map for routing it.
-    pub(crate) async fn get_of(
+    pub(crate) async fn build_get(
         &self,
         bucket: &Name,
         key: &Key,
         options: &GetOptions,
     ) -> Result<(Arc<ClusterMap>, Get), ClientError> {
         let (bucket, map) = self.bucket(bucket).await?;
-        map.quorum.with(options.r, None).map_err(|wrong| failed(wrong.into()))?;
+        map.quorum.with(options.r, None).map_err(|error| failed(error.into()))?;
         Ok((map, Get { bucket, key: key.clone(), r: options.r, strict: options.strict }))
     }
 
@@ -215,7 +215,7 @@ impl Client {
         options: &PutOptions,
     ) -> Result<Written, ClientError> {
         let deadline = self.deadline(options.timeout);
-        let (map, put) = self.put_of(bucket, key, value, options).await?;
+        let (map, put) = self.build_put(bucket, key, value, options).await?;
         let token = Token::of(put.bucket, key);
         let mut call = call(Verb::Put(put))?;
         call.options.stamping = self.stamping(origin);
@@ -242,12 +242,12 @@ impl Client {
         }
         match completed {
             Completed { answer: Answer::Written(written), .. } => Ok(written),
-            other => Err(strange(&other)),
+            other => Err(unexpected_response(&other)),
         }
     }
 
     /// Validates and builds a put request, and returns it with the map for routing it.
-    pub(crate) async fn put_of(
+    pub(crate) async fn build_put(
         &self,
         bucket: &Name,
         key: &Key,
@@ -255,7 +255,7 @@ impl Client {
         options: &PutOptions,
     ) -> Result<(Arc<ClusterMap>, Put), ClientError> {
         let (bucket, map) = self.bucket(bucket).await?;
-        map.quorum.with(None, options.w).map_err(|wrong| failed(wrong.into()))?;
+        map.quorum.with(None, options.w).map_err(|error| failed(error.into()))?;
         let (bytes, max) = (value.as_ref().map_or(0, Value::len) as u64, map.value_bytes_max);
         if bytes > max {
             return Err(failed(Failure::ValueTooLong { bytes, max }));
@@ -337,12 +337,12 @@ impl Client {
     /// How long a request may queue under overload. Half of the time is left for the request itself.
     pub(crate) fn queue_timeout(&self, deadline: Instant) -> Duration {
         let half = (deadline - Instant::now()) / 2;
-        if self.dispatcher().settings.rounds_max > 1 { half } else { half.min(IMPATIENT_WAIT) }
+        if self.dispatcher().settings.rounds_max > 1 { half } else { half.min(NO_RETRY_QUEUE_TIMEOUT) }
     }
 
     /// Tries the candidates sequentially. Moves on only if a node is unreachable or reports that it changed
     /// nothing.
-    pub(crate) async fn ask_in_turn(
+    pub(crate) async fn ask_sequentially(
         &self,
         map: &ClusterMap,
         token: Token,
@@ -352,7 +352,7 @@ impl Client {
         let mut last = None;
         for candidate in self.candidates(map, map.partitions.of(token)) {
             match self.run(call.clone(), vec![candidate], deadline).await {
-                Err(error) if is_for_another(&error) && Instant::now() < deadline => last = Some(error),
+                Err(error) if can_fail_over(&error) && Instant::now() < deadline => last = Some(error),
                 ended => return ended,
             }
         }
@@ -385,12 +385,12 @@ impl Client {
     ) -> Result<Completed, ClientError> {
         let call = Call { map_version: self.inner.version(), ..call };
         let completed = self.inner.dispatcher.run(&call, candidates, deadline).await?;
-        self.follow(&completed);
+        self.refresh_if_stale(&completed);
         Ok(completed)
     }
 
     /// Refreshes the map in the background if a response shows that it is outdated.
-    fn follow(&self, completed: &Completed) {
+    fn refresh_if_stale(&self, completed: &Completed) {
         let before = self.inner.newest_version.fetch_max(completed.state_version, Relaxed);
         if completed.state_version > before {
             let (inner, from) = (Arc::clone(&self.inner), completed.from.clone());
@@ -451,7 +451,7 @@ async fn fetch_map(
         .await?
     {
         Completed { answer: Answer::Map(map), .. } => Ok(map),
-        other => Err(strange(&other)),
+        other => Err(unexpected_response(&other)),
     }
 }
 
@@ -472,7 +472,7 @@ pub(crate) fn outcome_unknown(error: ClientError) -> ClientError {
 }
 
 /// Whether the request was certainly not applied, and another node might succeed.
-pub(crate) fn is_for_another(error: &ClientError) -> bool {
+pub(crate) fn can_fail_over(error: &ClientError) -> bool {
     match error {
         ClientError::NoNodeReachable { .. } => true,
         ClientError::Failed { failure, .. } => {
@@ -487,7 +487,7 @@ pub(crate) fn in_ms(duration: Duration) -> u64 {
 }
 
 /// The error for a response that does not match its request.
-pub(crate) fn strange(completed: &Completed) -> ClientError {
+pub(crate) fn unexpected_response(completed: &Completed) -> ClientError {
     let reason = "the response does not match the request".to_owned();
     ClientError::Strange { address: completed.from.address, reason }
 }

@@ -48,7 +48,7 @@ pub use shared::wire::update::{
 };
 use tokio::time::Instant;
 
-use crate::client::{Client, in_ms, outcome_unknown, strange};
+use crate::client::{Client, in_ms, outcome_unknown, unexpected_response};
 use crate::error::ClientError;
 use crate::request::call::{Completed, failed};
 
@@ -149,7 +149,7 @@ impl Client {
         options: &ConditionalOptions,
     ) -> Result<Updated, ClientError> {
         let deadline = self.deadline(options.timeout);
-        self.send_update(self.update_of(bucket, key, conditions, operations).await?, deadline).await
+        self.send_update(self.build_update(bucket, key, conditions, operations).await?, deadline).await
     }
 
     /// Like [`Client::apply`], but returns the consensus rounds. See [`UpdateTrace::result`] for the outcome.
@@ -162,11 +162,11 @@ impl Client {
         options: &ConditionalOptions,
     ) -> Result<UpdateTrace, ClientError> {
         let deadline = self.deadline(options.timeout);
-        self.trace_update(self.update_of(bucket, key, conditions, operations).await?, deadline).await
+        self.trace_update(self.build_update(bucket, key, conditions, operations).await?, deadline).await
     }
 
     /// Resolves the bucket, and refuses values that no node would accept.
-    pub(crate) async fn update_of(
+    pub(crate) async fn build_update(
         &self,
         bucket: &Name,
         key: &Key,
@@ -191,7 +191,7 @@ impl Client {
         let token = Token::of(update.bucket, &update.key);
         match self.send_at_most_once(&self.map(), token, Verb::Update(update), deadline).await? {
             Completed { answer: Answer::Updated(updated), .. } => Ok(updated),
-            other => Err(outcome_unknown(strange(&other))),
+            other => Err(outcome_unknown(unexpected_response(&other))),
         }
     }
 
@@ -203,7 +203,7 @@ impl Client {
         let token = Token::of(update.bucket, &update.key);
         match self.send_at_most_once(&self.map(), token, Verb::TraceUpdate(update), deadline).await? {
             Completed { answer: Answer::UpdateTraced(trace), .. } => Ok(*trace),
-            other => Err(outcome_unknown(strange(&other))),
+            other => Err(outcome_unknown(unexpected_response(&other))),
         }
     }
 }

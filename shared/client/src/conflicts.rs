@@ -53,7 +53,7 @@ pub struct NodeConflicts {
 pub struct ConflictStream {
     nodes: Vec<Node>,
     // Aborts the tasks on drop.
-    _asking: JoinSet<()>,
+    _tasks: JoinSet<()>,
 }
 
 #[derive(Debug)]
@@ -68,47 +68,47 @@ struct Node {
 impl Observer {
     /// Streams the matching keys from the conflict indexes of `nodes`, which are paged concurrently.
     ///
-    /// Every node starts at `asked.after`, and `asked.limit` is the page size.
-    pub fn conflicts_of_all(&self, nodes: &[SocketAddr], asked: &ConflictsAsked) -> ConflictStream {
+    /// Every node starts at `query.after`, and `query.limit` is the page size.
+    pub fn conflicts_of_all(&self, nodes: &[SocketAddr], query: &ConflictsAsked) -> ConflictStream {
         let observer = |address: &SocketAddr| (*address, self.clone());
-        conflicts(nodes.iter().map(observer), asked)
+        conflicts(nodes.iter().map(observer), query)
     }
 
     /// Like [`Self::conflicts_of_all`], with a per-node timeout for each page.
     pub fn conflicts_of_each(
         &self,
         nodes: &[(SocketAddr, Duration)],
-        asked: &ConflictsAsked,
+        query: &ConflictsAsked,
     ) -> ConflictStream {
         let observer =
             |(address, within): &(SocketAddr, Duration)| (*address, self.clone().with_timeout(*within));
-        conflicts(nodes.iter().map(observer), asked)
+        conflicts(nodes.iter().map(observer), query)
     }
 }
 
-fn conflicts(nodes: impl Iterator<Item = (SocketAddr, Observer)>, asked: &ConflictsAsked) -> ConflictStream {
-    let mut asking = JoinSet::new();
-    let limit = asked.limit.clamp(1, CONFLICTS_PAGE_MAX);
+fn conflicts(nodes: impl Iterator<Item = (SocketAddr, Observer)>, query: &ConflictsAsked) -> ConflictStream {
+    let mut tasks = JoinSet::new();
+    let limit = query.limit.clamp(1, CONFLICTS_PAGE_MAX);
     let nodes = nodes
         .map(|(address, observer)| {
             // Prefetch one page.
             let (sender, pages) = mpsc::channel(1);
-            let asked = ConflictsAsked { limit, ..asked.clone() };
-            asking.spawn(ask_one(observer, address, asked, sender));
+            let query = ConflictsAsked { limit, ..query.clone() };
+            tasks.spawn(fetch_pages(observer, address, query, sender));
             Node { address, pages, page: VecDeque::new(), is_over: false, uncompared: Ok(0) }
         })
         .collect();
-    ConflictStream { nodes, _asking: asking }
+    ConflictStream { nodes, _tasks: tasks }
 }
 
-async fn ask_one(
+async fn fetch_pages(
     observer: Observer,
     address: SocketAddr,
-    mut asked: ConflictsAsked,
+    mut query: ConflictsAsked,
     pages: mpsc::Sender<Result<ConflictsPage, ClientError>>,
 ) {
     loop {
-        let page = match observer.ask(address, Look::Conflicts(asked.clone())).await {
+        let page = match observer.ask(address, Look::Conflicts(query.clone())).await {
             Ok(Seen::Conflicts(page)) => Ok(*page),
             Ok(_) => Err(ClientError::Strange {
                 address,
@@ -118,17 +118,17 @@ async fn ask_one(
         };
         // Stop if the cursor does not advance, or this would loop forever.
         let next = page.as_ref().ok().and_then(|page| page.next.clone());
-        let next = next.filter(|next| is_further(next, asked.after.as_ref()));
+        let next = next.filter(|next| has_advanced(next, query.after.as_ref()));
         if pages.send(page).await.is_err() || next.is_none() {
             return;
         }
-        asked.after = next;
+        query.after = next;
     }
 }
 
-fn is_further(next: &(BucketId, Key), before: Option<&(BucketId, Key)>) -> bool {
-    let place = |(bucket, key): &(BucketId, Key)| (Token::of(*bucket, key), *bucket, key.clone());
-    before.is_none_or(|before| place(next) > place(before))
+fn has_advanced(next: &(BucketId, Key), before: Option<&(BucketId, Key)>) -> bool {
+    let sort_key = |(bucket, key): &(BucketId, Key)| (Token::of(*bucket, key), *bucket, key.clone());
+    before.is_none_or(|before| sort_key(next) > sort_key(before))
 }
 
 impl ConflictStream {
@@ -138,14 +138,15 @@ impl ConflictStream {
             node.fill().await;
         }
         let heads = self.nodes.iter().filter_map(|node| node.page.front());
-        let (token, first) = heads.min_by(|one, other| place(one).cmp(&place(other)))?;
+        let (token, first) = heads.min_by(|one, other| sort_key(one).cmp(&sort_key(other)))?;
         let Conflict { bucket, key, note } = first.clone();
         let mut next = KnownConflict { token: *token, bucket, key, note, known: Vec::new() };
         for (number, node) in self.nodes.iter_mut().enumerate() {
-            let is_same = |head: &mut (Token, Conflict)| place(head) == (next.token, next.bucket, &next.key);
+            let is_same =
+                |head: &mut (Token, Conflict)| sort_key(head) == (next.token, next.bucket, &next.key);
             if let Some((_, Conflict { note, .. })) = node.page.pop_front_if(is_same) {
                 next.known.push((number, note));
-                next.note = fuller(next.note, note);
+                next.note = more_complete(next.note, note);
             }
         }
         Some(next)
@@ -161,11 +162,11 @@ impl ConflictStream {
 }
 
 /// Picks the note with more siblings, or with the newer sibling on a tie.
-fn fuller(one: ConflictNote, other: ConflictNote) -> ConflictNote {
+fn more_complete(one: ConflictNote, other: ConflictNote) -> ConflictNote {
     std::cmp::max_by_key(one, other, |note| (note.siblings, note.newest_ms))
 }
 
-fn place((token, conflict): &(Token, Conflict)) -> (Token, BucketId, &Key) {
+fn sort_key((token, conflict): &(Token, Conflict)) -> (Token, BucketId, &Key) {
     (*token, conflict.bucket, &conflict.key)
 }
 
@@ -197,7 +198,7 @@ mod tests {
     use shared::wire::conflict::Cause;
 
     use super::*;
-    use crate::fixture::{Fixture, brisk, key};
+    use crate::fixture::{Fixture, key, test_settings};
     use crate::sample::BUCKET;
 
     fn note(siblings: u32) -> ConflictNote {
@@ -219,8 +220,8 @@ mod tests {
     }
 
     /// Builds a page as a node would.
-    fn page(all: &[(Key, u32)], asked: &ConflictsAsked) -> ConflictsPage {
-        let begin = asked.after.as_ref().map(|(bucket, key)| Token::of(*bucket, key));
+    fn page(all: &[(Key, u32)], query: &ConflictsAsked) -> ConflictsPage {
+        let begin = query.after.as_ref().map(|(bucket, key)| Token::of(*bucket, key));
         let left = all.iter().filter(|(key, _)| begin.is_none_or(|begin| Token::of(BUCKET, key) > begin));
         let left: Vec<&(Key, u32)> = left.collect();
         let of = |(key, siblings): &&(Key, u32)| Conflict {
@@ -228,7 +229,7 @@ mod tests {
             key: key.clone(),
             note: note(*siblings),
         };
-        let conflicts: Vec<Conflict> = left.iter().take(asked.limit as usize).map(of).collect();
+        let conflicts: Vec<Conflict> = left.iter().take(query.limit as usize).map(of).collect();
         let is_last = conflicts.len() == left.len();
         let last = conflicts.last().map(|conflict| (BUCKET, conflict.key.clone()));
         ConflictsPage { conflicts, next: last.filter(|_| !is_last), uncompared: 0 }
@@ -236,7 +237,7 @@ mod tests {
 
     async fn observer(fixture: &Fixture) -> Observer {
         let operator = fixture.credentials(&Subject::Operator("observer".parse().unwrap()));
-        Observer::connect_with(&fixture.addresses(), &operator, &brisk()).await.unwrap()
+        Observer::connect_with(&fixture.addresses(), &operator, &test_settings()).await.unwrap()
     }
 
     async fn all(stream: &mut ConflictStream) -> Vec<KnownConflict> {
@@ -248,7 +249,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_several_nodes_know_is_told_once_in_the_order_of_the_ring() {
+    async fn merges_conflicts_in_token_order() {
         let fixture = Fixture::of(2);
         let keys = keys(9);
         let held = [
@@ -256,38 +257,38 @@ mod tests {
             keys.iter().map(|key| (key.clone(), 3)).collect(),
         ];
         *fixture.shared.look.lock().unwrap() = Box::new(move |number, look| match look {
-            Look::Conflicts(asked) => Some(Ok(Seen::Conflicts(Box::new(page(&held[number], &asked))))),
+            Look::Conflicts(query) => Some(Ok(Seen::Conflicts(Box::new(page(&held[number], &query))))),
             _ => None,
         });
         let observer = observer(&fixture).await;
         // Small pages, so that the nodes' page boundaries differ.
-        let asked = ConflictsAsked { limit: 2, ..ConflictsAsked::all() };
-        let mut stream = observer.conflicts_of_all(observer.addresses(), &asked);
-        let told = all(&mut stream).await;
-        assert_eq!(told.iter().map(|conflict| conflict.key.clone()).collect::<Vec<_>>(), keys);
-        assert_eq!(told[0].known, [(0, note(2)), (1, note(3))]);
-        assert_eq!(told[0].note, note(3), "whoever knows of more siblings counts");
-        assert_eq!(told[1].known, [(1, note(3))]);
-        assert!(stream.end().iter().all(|told| matches!(told.uncompared, Ok(0))));
+        let query = ConflictsAsked { limit: 2, ..ConflictsAsked::all() };
+        let mut stream = observer.conflicts_of_all(observer.addresses(), &query);
+        let found = all(&mut stream).await;
+        assert_eq!(found.iter().map(|conflict| conflict.key.clone()).collect::<Vec<_>>(), keys);
+        assert_eq!(found[0].known, [(0, note(2)), (1, note(3))]);
+        assert_eq!(found[0].note, note(3), "whoever knows of more siblings counts");
+        assert_eq!(found[1].known, [(1, note(3))]);
+        assert!(stream.end().iter().all(|found| matches!(found.uncompared, Ok(0))));
     }
 
     #[tokio::test]
-    async fn a_node_that_fails_is_named_and_one_that_goes_round_in_circles_is_left() {
+    async fn reports_failed_node_and_stops_on_stuck_cursor() {
         let fixture = Fixture::of(2);
         let keys = keys(3);
         let held: Vec<(Key, u32)> = keys.iter().map(|key| (key.clone(), 2)).collect();
         let first = Some((BUCKET, keys[0].clone()));
         *fixture.shared.look.lock().unwrap() = Box::new(move |number, look| match (number, look) {
             (0, Look::Conflicts(_)) => Some(Err(Failure::Waiting { node: "n1".into() })),
-            (_, Look::Conflicts(asked)) => {
-                let page = ConflictsPage { next: first.clone(), uncompared: 4, ..page(&held, &asked) };
+            (_, Look::Conflicts(query)) => {
+                let page = ConflictsPage { next: first.clone(), uncompared: 4, ..page(&held, &query) };
                 Some(Ok(Seen::Conflicts(Box::new(page))))
             }
             _ => None,
         });
         let observer = observer(&fixture).await;
-        let asked = ConflictsAsked { limit: 1, ..ConflictsAsked::all() };
-        let mut stream = observer.conflicts_of_all(observer.addresses(), &asked);
+        let query = ConflictsAsked { limit: 1, ..ConflictsAsked::all() };
+        let mut stream = observer.conflicts_of_all(observer.addresses(), &query);
         assert_eq!(all(&mut stream).await.len(), 2, "the page before, and the one that gets no further");
         let ended = stream.end();
         assert!(matches!(&ended[0].uncompared, Err(error) if error.failure().is_some()), "{ended:?}");

@@ -16,7 +16,7 @@ use crate::near::near;
 use crate::profile::ProfileError;
 
 /// The most attempts that an error message lists.
-const ATTEMPTS_TOLD_MAX: usize = 6;
+const ATTEMPTS_SHOWN_MAX: usize = 6;
 
 /// Why a request failed, or why its outcome is unknown.
 #[derive(Debug, thiserror::Error)]
@@ -151,8 +151,8 @@ impl ClientError {
     pub fn answered_by(&self) -> Option<&str> {
         let Self::Failed { failure, attempts: Attempts(attempts) } = self else { return None };
         let (first, others) = attempts.split_first()?;
-        let is_it = matches!(&first.trouble, Trouble::Failure(said) if said == failure);
-        (is_it && others.iter().all(|other| other == first)).then_some(first.node.as_str())
+        let is_same_failure = matches!(&first.trouble, Trouble::Failure(returned) if returned == failure);
+        (is_same_failure && others.iter().all(|other| other == first)).then_some(first.node.as_str())
     }
 
     /// Whether a node presented a certificate that has expired or is not valid yet.
@@ -298,17 +298,17 @@ pub struct Attempts(pub Vec<Attempt>);
 impl fmt::Display for Attempts {
     /// One line, without duplicates.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut told: Vec<String> = Vec::new();
+        let mut shown: Vec<String> = Vec::new();
         for Attempt { node, trouble } in &self.0 {
             let trouble = trouble.to_string();
             // Connection errors already include the address.
             let line = if trouble.contains(node) { trouble } else { format!("{node}: {trouble}") };
-            if !told.contains(&line) {
-                told.push(line);
+            if !shown.contains(&line) {
+                shown.push(line);
             }
         }
-        let more = told.len().saturating_sub(ATTEMPTS_TOLD_MAX);
-        f.write_str(&told.get(more..).unwrap_or_default().join("; "))?;
+        let more = shown.len().saturating_sub(ATTEMPTS_SHOWN_MAX);
+        f.write_str(&shown.get(more..).unwrap_or_default().join("; "))?;
         if more > 0 { write!(f, " (and {more} earlier)") } else { Ok(()) }
     }
 }
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn attempts_are_told_once_each() {
+    fn duplicate_attempts_are_shown_once() {
         let failure = Failure::QuorumNotMet { needed: 2, reached: 1, uncompared: 0 };
         let silent = Trouble::Silent(Duration::from_secs(1));
         let attempts = Attempts(vec![
@@ -330,20 +330,20 @@ mod tests {
             attempt("n2", silent.clone()),
             attempt("n1", Trouble::Failure(failure)),
         ]);
-        let told = "n1: quorum not met: 1 of 2 required replicas responded; n2: no response for 1.0s";
-        assert_eq!(attempts.to_string(), told);
+        let shown = "n1: quorum not met: 1 of 2 required replicas responded; n2: no response for 1.0s";
+        assert_eq!(attempts.to_string(), shown);
     }
 
     #[test]
-    fn of_many_attempts_the_last_are_told() {
+    fn only_the_latest_attempts_are_shown() {
         let silent = Trouble::Silent(Duration::from_secs(1));
         let attempts = Attempts((1..=8).map(|n| attempt(&format!("n{n}"), silent.clone())).collect());
-        let told = attempts.to_string();
-        assert!(told.starts_with("n3: ") && told.ends_with("(and 2 earlier)"), "{told}");
+        let shown = attempts.to_string();
+        assert!(shown.starts_with("n3: ") && shown.ends_with("(and 2 earlier)"), "{shown}");
     }
 
     #[test]
-    fn without_any_profile_the_ways_to_one_are_named() {
+    fn missing_profile_hint_explains_how_to_get_one() {
         let none = |names| {
             ClientError::from(ProfileError::NoneCurrent { path: "config.toml".into(), is_there: true, names })
         };
@@ -352,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn near_names_are_proposed_before_all_names() {
+    fn unknown_bucket_hint_prefers_similar_names() {
         let name = |text: &str| text.parse::<Name>().unwrap();
         let unknown = |near| ClientError::UnknownBucket {
             name: name("sesions"),

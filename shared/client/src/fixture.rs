@@ -33,7 +33,7 @@ pub(crate) enum Reply {
     /// Never responds.
     Silence,
     /// Closes the connection.
-    Hang,
+    Disconnect,
     /// Withholds the response until another node returns [`Reply::Release`].
     Hold(Answer),
     /// Sends all withheld responses, and never responds itself.
@@ -43,18 +43,18 @@ pub(crate) enum Reply {
 type Script = Box<dyn FnMut(&Request) -> Reply + Send>;
 
 /// Handles status or admin requests, given the node's index. `None` sends no response.
-type Answering<Q, A> = Mutex<Box<dyn FnMut(usize, Q) -> Option<A> + Send>>;
+type Handler<Q, A> = Mutex<Box<dyn FnMut(usize, Q) -> Option<A> + Send>>;
 
 pub(crate) struct Shared {
     pub(crate) map: Mutex<ClusterMap>,
     /// Reported in every response.
     pub(crate) farthest_rtt_ms: AtomicU32,
     scripts: Mutex<Vec<Script>>,
-    heard: Mutex<Vec<(usize, Request)>>,
+    received: Mutex<Vec<(usize, Request)>>,
     held: Mutex<Vec<(Answer, Responder)>>,
-    silenced: Mutex<Vec<Responder>>,
-    pub(crate) look: Answering<Look, LookResult>,
-    pub(crate) admin: Answering<Admin, AdminResult>,
+    unanswered: Mutex<Vec<Responder>>,
+    pub(crate) look: Handler<Look, LookResult>,
+    pub(crate) admin: Handler<Admin, AdminResult>,
 }
 
 pub(crate) struct Fixture {
@@ -85,11 +85,11 @@ fn credentials(authority: &Authority, subject: &Subject) -> Credentials {
 impl Fixture {
     /// Starts `count` nodes that serve the cluster map and fail all other requests.
     pub(crate) fn of(count: usize) -> Self {
-        Self::speaking(Protocol::NEWEST, count)
+        Self::with_protocol(Protocol::NEWEST, count)
     }
 
     /// Like [`Self::of`], with nodes limited to `protocol_max`.
-    pub(crate) fn speaking(protocol_max: Protocol, count: usize) -> Self {
+    pub(crate) fn with_protocol(protocol_max: Protocol, count: usize) -> Self {
         let authority =
             Authority::create(sample::CLUSTER, Window::days_from(Clock::system().now(), 1)).unwrap();
         let endpoints: Vec<Endpoint> = (1..=count)
@@ -110,9 +110,9 @@ impl Fixture {
             map: Mutex::new(sample::map(&ports)),
             scripts: Mutex::new((0..count).map(refuse).collect()),
             farthest_rtt_ms: AtomicU32::new(0),
-            heard: Mutex::default(),
+            received: Mutex::default(),
             held: Mutex::default(),
-            silenced: Mutex::default(),
+            unanswered: Mutex::default(),
             look: Mutex::new(Box::new(|_, _| None)),
             admin: Mutex::new(Box::new(|_, _| None)),
         });
@@ -134,8 +134,8 @@ impl Fixture {
     }
 
     /// The requests received so far, in order, with the node's index. Excludes map requests.
-    pub(crate) fn heard(&self) -> Vec<(usize, Request)> {
-        self.shared.heard.lock().unwrap().clone()
+    pub(crate) fn received(&self) -> Vec<(usize, Request)> {
+        self.shared.received.lock().unwrap().clone()
     }
 
     /// The indexes of the owners of a key in the default bucket.
@@ -157,14 +157,14 @@ impl Fixture {
         credentials(&self.authority, subject)
     }
 
-    /// A client with the [`brisk`] settings.
+    /// A client with the [`test_settings`] settings.
     pub(crate) async fn client(&self) -> Client {
-        Client::connect_with(&self.addresses(), &self.client_credentials(), brisk()).await.unwrap()
+        Client::connect_with(&self.addresses(), &self.client_credentials(), test_settings()).await.unwrap()
     }
 }
 
 /// Short back-off keeps tests fast, and long timeouts keep them stable on a busy machine.
-pub(crate) fn brisk() -> Settings {
+pub(crate) fn test_settings() -> Settings {
     let millisecond = Duration::from_millis(1);
     Settings {
         timeout: Duration::from_secs(30),
@@ -177,41 +177,42 @@ pub(crate) fn brisk() -> Settings {
     }
 }
 
-/// Like [`brisk`], but fails over quickly from an unresponsive node.
-pub(crate) fn hasty() -> Settings {
+/// Like [`test_settings`], but fails over quickly from an unresponsive node.
+pub(crate) fn fast_failover() -> Settings {
     let soon = Duration::from_millis(500);
-    Settings { attempt_max: soon, dial_max: soon, quiet_max: soon, ..brisk() }
+    Settings { attempt_max: soon, dial_max: soon, quiet_max: soon, ..test_settings() }
 }
 
 async fn serve(endpoint: Endpoint, number: usize, shared: Arc<Shared>) {
     while let Some(accepted) = endpoint.accept().await {
-        tokio::spawn(converse(accepted.connection, number, Arc::clone(&shared)));
+        tokio::spawn(serve_connection(accepted.connection, number, Arc::clone(&shared)));
     }
 }
 
-async fn converse(connection: Connection, number: usize, shared: Arc<Shared>) {
+async fn serve_connection(connection: Connection, number: usize, shared: Arc<Shared>) {
     while let Some(incoming) = connection.next_incoming().await {
         let Incoming::Ask { payload, responder } = incoming else { continue };
         match connection.plane() {
             Plane::Client => {
-                if shared.request(number, &question(connection.protocol(), &payload), responder) {
+                if shared.request(number, &decode_request(connection.protocol(), &payload), responder) {
                     connection.close("the test says so");
                 }
             }
             Plane::Look => {
-                let answer = (shared.look.lock().unwrap())(number, question(connection.protocol(), &payload));
-                shared.say(answer, responder);
+                let answer =
+                    (shared.look.lock().unwrap())(number, decode_request(connection.protocol(), &payload));
+                shared.send(answer, responder);
             }
             _ => {
                 let answer =
-                    (shared.admin.lock().unwrap())(number, question(connection.protocol(), &payload));
-                shared.say(answer, responder);
+                    (shared.admin.lock().unwrap())(number, decode_request(connection.protocol(), &payload));
+                shared.send(answer, responder);
             }
         }
     }
 }
 
-fn question<T: DeserializeOwned>(protocol: Protocol, payload: &[u8]) -> T {
+fn decode_request<T: DeserializeOwned>(protocol: Protocol, payload: &[u8]) -> T {
     decode_from(protocol, "question", payload).unwrap()
 }
 
@@ -224,7 +225,7 @@ impl Shared {
             self.respond(Ok(Answer::Map(newer)), responder);
             return false;
         }
-        self.heard.lock().unwrap().push((number, request.clone()));
+        self.received.lock().unwrap().push((number, request.clone()));
         let reply = (self.scripts.lock().unwrap()[number])(request);
         match reply {
             Reply::Answer(answer) => self.respond(Ok(answer), responder),
@@ -233,18 +234,18 @@ impl Shared {
                 let result = Err(Failure::Busy { node: format!("n{}", number + 1) });
                 let mut response = Response::new(0, result);
                 response.retry_after_ms = Some(pause_ms);
-                self.say(Some(response), responder);
+                self.send(Some(response), responder);
             }
-            Reply::Silence => self.silenced.lock().unwrap().push(responder),
+            Reply::Silence => self.unanswered.lock().unwrap().push(responder),
             Reply::Hold(answer) => self.held.lock().unwrap().push((answer, responder)),
             Reply::Release => {
-                self.silenced.lock().unwrap().push(responder);
+                self.unanswered.lock().unwrap().push(responder);
                 for (answer, responder) in self.held.lock().unwrap().drain(..) {
                     self.respond(Ok(answer), responder);
                 }
             }
-            Reply::Hang => {
-                self.silenced.lock().unwrap().push(responder);
+            Reply::Disconnect => {
+                self.unanswered.lock().unwrap().push(responder);
                 return true;
             }
         }
@@ -255,16 +256,16 @@ impl Shared {
         let state_version = self.map.lock().unwrap().version;
         let mut response = Response::new(state_version, result);
         response.farthest_rtt_ms = self.farthest_rtt_ms.load(Relaxed);
-        self.say(Some(response), responder);
+        self.send(Some(response), responder);
     }
 
-    fn say<T: Serialize>(&self, answer: Option<T>, responder: Responder) {
+    fn send<T: Serialize>(&self, answer: Option<T>, responder: Responder) {
         match answer {
             Some(answer) => {
                 let payload = encode_for(responder.protocol(), &answer).unwrap();
                 responder.answer(payload);
             }
-            None => self.silenced.lock().unwrap().push(responder),
+            None => self.unanswered.lock().unwrap().push(responder),
         }
     }
 }

@@ -128,7 +128,7 @@ impl Quorums {
         lacks: impl Fn(NodeId, PartitionId) -> bool,
         demand: Demand,
     ) -> Vec<PartitionHealth> {
-        judge(ring, members, presence, lacks, |list| self.demand_of(list, demand))
+        evaluate(ring, members, presence, lacks, |list| self.demand_of(list, demand))
     }
 }
 
@@ -142,10 +142,10 @@ pub fn partitions(
     lacks: impl Fn(NodeId, PartitionId) -> bool,
     demand: Demand,
 ) -> Vec<PartitionHealth> {
-    judge(ring, members, presence, lacks, |_| demand)
+    evaluate(ring, members, presence, lacks, |_| demand)
 }
 
-fn judge(
+fn evaluate(
     ring: &[PartitionView],
     members: &[NodeId],
     presence: impl Fn(NodeId) -> Presence,
@@ -153,8 +153,8 @@ fn judge(
     demand: impl Fn(&[NodeId]) -> Demand,
 ) -> Vec<PartitionHealth> {
     let takes_writes = |node: &NodeId| presence(*node) == Presence::Up;
-    let of = |(place, partition): (usize, &PartitionView)| {
-        let id = PartitionId(u32::try_from(place).unwrap_or(u32::MAX));
+    let of = |(index, partition): (usize, &PartitionView)| {
+        let id = PartitionId(u32::try_from(index).unwrap_or(u32::MAX));
         let is_holder = |node: &NodeId| {
             partition.owners.contains(node) || partition.next.iter().any(|next| next.contains(node))
         };
@@ -193,10 +193,10 @@ pub fn is_cut_off(seen: impl IntoIterator<Item = Liveness>) -> bool {
 /// Each unavailable owner can be replaced by one fallback.
 fn writes(list: &[NodeId], takes: impl Fn(&NodeId) -> bool, fallbacks: usize, demand: Demand) -> Service {
     let live = list.iter().filter(|node| takes(node)).count();
-    let standing_in = fallbacks.min(list.len() - live);
+    let substitutes = fallbacks.min(list.len() - live);
     match usize::from(demand.w) {
         w if live >= w => Service::Owners,
-        w if !demand.strict && live + standing_in >= w => Service::Fallbacks,
+        w if !demand.strict && live + substitutes >= w => Service::Fallbacks,
         _ => Service::Refused,
     }
 }
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn a_partition_is_whole_short_served_by_fallbacks_or_not_at_all() {
+    fn availability_degrades_as_owners_fail() {
         let of = |down: &[u64], demand| one(partition(&[1, 2, 3]), &[1, 2, 3, 4, 5], down, demand);
         assert!(of(&[4], DEMAND).is_whole());
         let short = of(&[3], DEMAND);
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_is_full_answers_reads_only() {
+    fn full_node_serves_only_reads() {
         let presence = |node: NodeId| if node.0 < 3 { Presence::Full } else { Presence::Up };
         let health = partitions(&[partition(&[1, 2, 3])], &nodes(&[1, 2, 3]), presence, |_, _| false, DEMAND)
             .remove(0);
@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn an_owner_that_lost_its_copy_takes_writes_and_answers_no_reads() {
+    fn rebuilding_owner_counts_only_for_writes() {
         let of = |down: &[u64]| {
             let presence = |node: NodeId| if down.contains(&node.0) { Presence::Down } else { Presence::Up };
             let (ring, members) = ([partition(&[1, 2, 3])], nodes(&[1, 2, 3]));
@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn who_answers_here_and_nobody_else_is_cut_off() {
+    fn node_is_cut_off_if_all_peers_report_it_down() {
         assert!(is_cut_off([Liveness::Down, Liveness::Down]));
         assert!(!is_cut_off([Liveness::Down, Liveness::Suspect]));
         assert!(!is_cut_off([]), "alone, it is what there is");

@@ -21,14 +21,14 @@ use crate::client::Client;
 use crate::error::ClientError;
 use crate::options::KeysOptions;
 use crate::request::call::failed;
-pub(crate) use page::ScanMemory;
+pub(crate) use page::ScanCache;
 pub use records::{Record, RecordCursor};
 
 /// The first page is short, for callers who want only a few keys.
 const FIRST_PAGE_KEYS: u32 = 256;
 
 /// Maximum number of buffered pages. The scan pauses while the buffer is full.
-const PAGES_WAITING_MAX: usize = 2;
+const BUFFERED_PAGES_MAX: usize = 2;
 
 /// A partition whose keys could not be listed completely.
 #[derive(Debug, thiserror::Error)]
@@ -48,7 +48,7 @@ pub struct KeyStream {
     pages: mpsc::Receiver<Page>,
     page: VecDeque<Key>,
     // Aborts the task on drop.
-    _asking: JoinSet<()>,
+    _tasks: JoinSet<()>,
 }
 
 impl KeyStream {
@@ -101,11 +101,11 @@ impl Client {
     /// A key that a get with the same R would find when the listing begins is included, unless it is deleted meanwhile. A partition
     /// without a quorum yields an error, and the stream continues with the next.
     pub async fn scan(&self, bucket: &Name, options: &ScanOptions) -> Result<KeyStream, ClientError> {
-        let scan = self.scan_of(bucket, options).await?;
-        let (sender, pages) = mpsc::channel(PAGES_WAITING_MAX);
-        let mut asking = JoinSet::new();
-        asking.spawn(self.clone().send_pages(scan, options.clone(), sender));
-        Ok(KeyStream { pages, page: VecDeque::new(), _asking: asking })
+        let scan = self.build_scan(bucket, options).await?;
+        let (sender, pages) = mpsc::channel(BUFFERED_PAGES_MAX);
+        let mut tasks = JoinSet::new();
+        tasks.spawn(self.clone().send_pages(scan, options.clone(), sender));
+        Ok(KeyStream { pages, page: VecDeque::new(), _tasks: tasks })
     }
 
     /// [`Client::scan`] with the bucket's R.
@@ -123,7 +123,7 @@ impl Client {
         timeout: Option<Duration>,
     ) -> Result<KeysPage, ClientError> {
         let options = ScanOptions { after, partition: Some(partition), ..ScanOptions::default() };
-        let mut scan = self.scan_of(bucket, &options).await?;
+        let mut scan = self.build_scan(bucket, &options).await?;
         loop {
             let page = self.scan_page(&scan, timeout).await?;
             match scan.following(&page) {
@@ -151,9 +151,9 @@ impl Client {
     }
 
     /// The request for the first page.
-    async fn scan_of(&self, bucket: &Name, options: &ScanOptions) -> Result<Scan, ClientError> {
+    async fn build_scan(&self, bucket: &Name, options: &ScanOptions) -> Result<Scan, ClientError> {
         let (bucket, map) = self.bucket(bucket).await?;
-        map.quorum.with(options.r, None).map_err(|wrong| failed(wrong.into()))?;
+        map.quorum.with(options.r, None).map_err(|error| failed(error.into()))?;
         let (mut scan, count) = (Scan::new(bucket).after(options.after.clone()), map.partitions.count());
         scan.r = options.r;
         match options.partition {

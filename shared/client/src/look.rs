@@ -22,7 +22,7 @@ use shared::wire::telemetry::{Page, Since};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout, timeout_at};
 
-use crate::channel::{Channel, Wrong};
+use crate::channel::{Channel, ChannelError};
 use crate::error::{Attempt, ClientError, Trouble};
 use crate::profile::Profile;
 use crate::settings::Settings;
@@ -31,7 +31,7 @@ use crate::settings::Settings;
 const GRACE: Duration = Duration::from_millis(250);
 
 /// How long to wait for a node before also querying the next. The first request stays open.
-const NEXT_AFTER: Duration = Duration::from_secs(1);
+const FAILOVER_DELAY: Duration = Duration::from_secs(1);
 
 /// The name of [`Observer`] in release 0.1.
 #[deprecated(note = "renamed to `Observer`")]
@@ -44,7 +44,7 @@ pub struct Observer {
 }
 
 /// Extracts the expected variant from a response.
-type Read<T> = fn((SocketAddr, Result<Seen, Wrong>)) -> Result<T, Wrong>;
+type Read<T> = fn((SocketAddr, Result<Seen, ChannelError>)) -> Result<T, ChannelError>;
 
 /// The result from each of several nodes, in input order.
 pub type Answers<T> = Vec<(SocketAddr, Result<T, ClientError>)>;
@@ -83,22 +83,22 @@ impl Observer {
 
     /// A node's identity. Works before the node has joined a cluster.
     pub async fn whoami(&self, address: SocketAddr) -> Result<Whoami, ClientError> {
-        whoami(self.look(address, Look::Whoami).await).map_err(|wrong| wrong.into_error(false))
+        whoami(self.look(address, Look::Whoami).await).map_err(|failed| failed.into_error(false))
     }
 
     /// A node's copy of the cluster metadata.
     pub async fn map(&self, address: SocketAddr) -> Result<ClusterMap, ClientError> {
-        map(self.look(address, Look::Map).await).map_err(|wrong| wrong.into_error(false))
+        map(self.look(address, Look::Map).await).map_err(|failed| failed.into_error(false))
     }
 
     /// A node's view of itself and of the others.
     pub async fn status(&self, address: SocketAddr) -> Result<NodeStatus, ClientError> {
-        status(self.look(address, Look::Status).await).map_err(|wrong| wrong.into_error(false))
+        status(self.look(address, Look::Status).await).map_err(|failed| failed.into_error(false))
     }
 
     /// A page of a node's per-second metrics, with a cursor for the next.
     pub async fn telemetry(&self, address: SocketAddr, since: Since) -> Result<Page, ClientError> {
-        telemetry(self.look(address, Look::Telemetry(since)).await).map_err(|wrong| wrong.into_error(false))
+        telemetry(self.look(address, Look::Telemetry(since)).await).map_err(|failed| failed.into_error(false))
     }
 
     /// The expiry of a node's certificate, in Unix seconds. Connects if necessary.
@@ -113,33 +113,33 @@ impl Observer {
 
     /// Sends a status request to one node.
     pub async fn ask(&self, address: SocketAddr, look: Look) -> Result<Seen, ClientError> {
-        self.look(address, look).await.1.map_err(|wrong| wrong.into_error(false))
+        self.look(address, look).await.1.map_err(|failed| failed.into_error(false))
     }
 
     /// Sends a [`Query`] to one node. Fails without sending it if the node is older than release 0.3.
     pub async fn query(&self, address: SocketAddr, query: &Query) -> Result<Report, ClientError> {
         let answer = self.channel.ask(address, &Extension::new(query), self.channel.timeout).await;
-        answer.map_err(|wrong| wrong.into_error(false))
+        answer.map_err(|failed| failed.into_error(false))
     }
 
     /// Sends a status request to these nodes in parallel.
     pub async fn ask_all(&self, addresses: &[SocketAddr], look: &Look) -> Answers<Seen> {
-        separate(self.look_at_all(addresses, look, |(_, seen)| seen).await)
+        into_client_errors(self.query_all(addresses, look, |(_, seen)| seen).await)
     }
 
     /// The identities of these nodes, queried in parallel.
     pub async fn whoami_of_all(&self, addresses: &[SocketAddr]) -> Answers<Whoami> {
-        separate(self.look_at_all(addresses, &Look::Whoami, whoami).await)
+        into_client_errors(self.query_all(addresses, &Look::Whoami, whoami).await)
     }
 
     /// The status of these nodes, queried in parallel.
     pub async fn status_of_all(&self, addresses: &[SocketAddr]) -> Answers<NodeStatus> {
-        separate(self.look_at_all(addresses, &Look::Status, status).await)
+        into_client_errors(self.query_all(addresses, &Look::Status, status).await)
     }
 
     /// The cluster metadata of these nodes, queried in parallel.
     pub async fn map_of_all(&self, addresses: &[SocketAddr]) -> Answers<ClusterMap> {
-        separate(self.look_at_all(addresses, &Look::Map, map).await)
+        into_client_errors(self.query_all(addresses, &Look::Map, map).await)
     }
 
     /// The cluster metadata from the first seed to return it. Seeds are queried in parallel.
@@ -152,15 +152,15 @@ impl Observer {
             let observer = self.clone();
             asked.spawn(async move { map(observer.look(address, Look::Map).await) });
         }
-        let mut in_vain = Vec::new();
+        let mut failures = Vec::new();
         while let Some(answer) = asked.join_next().await {
             match answer {
                 Ok(Ok(map)) => return Ok(map),
-                Ok(Err(wrong)) => in_vain.push(wrong),
+                Ok(Err(failed)) => failures.push(failed),
                 Err(error) => tracing::debug!(%error, "request task failed"),
             }
         }
-        Err(Wrong::all_into_error(in_vain))
+        Err(ChannelError::all_into_error(failures))
     }
 
     /// The newest cluster metadata among these nodes, and the nodes that responded, most up to date first.
@@ -177,7 +177,7 @@ impl Observer {
             let observer = self.clone();
             asked.spawn(async move { (address, cluster(observer.look(address, Look::Cluster).await)) });
         }
-        let (mut views, mut in_vain) = (Vec::new(), Vec::new());
+        let (mut views, mut failures) = (Vec::new(), Vec::new());
         let mut silent: Vec<SocketAddr> = addresses.to_vec();
         let mut until: Option<Instant> = None;
         loop {
@@ -191,7 +191,7 @@ impl Observer {
                     silent.retain(|silent| *silent != address);
                     match answer {
                         Ok(view) => views.push((address, view)),
-                        Err(wrong) => in_vain.push(wrong),
+                        Err(failed) => failures.push(failed),
                     }
                     let is_down =
                         |silent: &SocketAddr| views.iter().any(|(_, view)| sees_down(view, *silent));
@@ -209,8 +209,8 @@ impl Observer {
         views.sort_by_key(|(_, view)| Reverse((view.version, view.nodes.len())));
         let answered = views.iter().map(|(address, _)| *address).collect();
         let mut views = views.into_iter().map(|(_, view)| view);
-        let newest = views.next().map(|newest| views.fold(newest, with_newcomers));
-        newest.map(|view| (view, answered)).ok_or_else(|| Wrong::all_into_error(in_vain))
+        let newest = views.next().map(|newest| views.fold(newest, with_pending_nodes));
+        newest.map(|view| (view, answered)).ok_or_else(|| ChannelError::all_into_error(failures))
     }
 
     /// The cluster metadata, from the first of these nodes that responds.
@@ -267,12 +267,12 @@ impl Observer {
 
     /// The partition transfers of these nodes, queried in parallel.
     pub async fn transfers_of_all(&self, addresses: &[SocketAddr]) -> Answers<Vec<Transfer>> {
-        separate(self.look_at_all(addresses, &Look::Transfers, transfers).await)
+        into_client_errors(self.query_all(addresses, &Look::Transfers, transfers).await)
     }
 
     /// The repair status of these nodes, queried in parallel.
     pub async fn repair_of_all(&self, addresses: &[SocketAddr]) -> Answers<RepairStatus> {
-        separate(self.look_at_all(addresses, &Look::Repair, repair).await)
+        into_client_errors(self.query_all(addresses, &Look::Repair, repair).await)
     }
 
     /// A page of a node's quarantined records.
@@ -283,7 +283,7 @@ impl Observer {
         limit: u32,
     ) -> Result<QuarantinePage, ClientError> {
         let answer = self.look(address, Look::Quarantine { after, limit }).await;
-        quarantine(answer).map_err(|wrong| wrong.into_error(false))
+        quarantine(answer).map_err(|failed| failed.into_error(false))
     }
 
     async fn first_of<T: Send + 'static>(
@@ -309,22 +309,22 @@ impl Observer {
             let (channel, query) = (self.channel.clone(), query.clone());
             async move {
                 let report = channel.ask(address, &Extension::new(&query), channel.timeout).await?;
-                read(report).ok_or_else(|| not_asked(address))
+                read(report).ok_or_else(|| mismatched_response(address))
             }
         })
         .await
     }
 
-    async fn look(&self, address: SocketAddr, look: Look) -> (SocketAddr, Result<Seen, Wrong>) {
+    async fn look(&self, address: SocketAddr, look: Look) -> (SocketAddr, Result<Seen, ChannelError>) {
         (address, self.channel.ask(address, &look, self.channel.timeout).await)
     }
 
-    async fn look_at_all<T: Send + 'static>(
+    async fn query_all<T: Send + 'static>(
         &self,
         addresses: &[SocketAddr],
         look: &Look,
         read: Read<T>,
-    ) -> Vec<(SocketAddr, Result<T, Wrong>)> {
+    ) -> Vec<(SocketAddr, Result<T, ChannelError>)> {
         join_all(
             addresses
                 .iter()
@@ -339,19 +339,19 @@ impl Observer {
 async fn first_answer<T, F>(addresses: &[SocketAddr], ask: impl Fn(SocketAddr) -> F) -> Result<T, ClientError>
 where
     T: Send + 'static,
-    F: Future<Output = Result<T, Wrong>> + Send + 'static,
+    F: Future<Output = Result<T, ChannelError>> + Send + 'static,
 {
-    let (mut asked, mut left, mut in_vain) = (JoinSet::new(), addresses.iter().copied(), Vec::new());
+    let (mut asked, mut left, mut failures) = (JoinSet::new(), addresses.iter().copied(), Vec::new());
     loop {
         if let Some(address) = left.next() {
             asked.spawn(ask(address));
         } else if asked.is_empty() {
-            return Err(Wrong::all_into_error(in_vain));
+            return Err(ChannelError::all_into_error(failures));
         }
-        match timeout(NEXT_AFTER, asked.join_next()).await {
+        match timeout(FAILOVER_DELAY, asked.join_next()).await {
             Ok(Some(Ok(Ok(answer)))) => return Ok(answer),
-            Ok(Some(Ok(Err(wrong)))) if is_final(&wrong) => return Err(wrong.into_error(false)),
-            Ok(Some(Ok(Err(wrong)))) => in_vain.push(wrong),
+            Ok(Some(Ok(Err(failed)))) if is_final(&failed) => return Err(failed.into_error(false)),
+            Ok(Some(Ok(Err(failed)))) => failures.push(failed),
             Ok(Some(Err(error))) => tracing::debug!(%error, "request task failed"),
             Ok(None) | Err(_) => {}
         }
@@ -359,12 +359,12 @@ where
 }
 
 /// Adds the pending nodes of `other` to `view`, because at first only one member knows of a new node.
-fn with_newcomers(mut view: ClusterView, other: ClusterView) -> ClusterView {
-    let is_news = |node: &NodeView| {
+fn with_pending_nodes(mut view: ClusterView, other: ClusterView) -> ClusterView {
+    let is_new = |node: &NodeView| {
         node.status == Status::Waiting && view.nodes.iter().all(|known| known.node != node.node)
     };
-    let news: Vec<NodeView> = other.nodes.into_iter().filter(is_news).collect();
-    view.nodes.extend(news);
+    let pending: Vec<NodeView> = other.nodes.into_iter().filter(is_new).collect();
+    view.nodes.extend(pending);
     view
 }
 
@@ -373,98 +373,104 @@ fn sees_down(view: &ClusterView, address: SocketAddr) -> bool {
     at.is_some_and(|node| node.liveness == Some(Liveness::Down))
 }
 
-fn separate<T>(answers: Vec<(SocketAddr, Result<T, Wrong>)>) -> Answers<T> {
+fn into_client_errors<T>(answers: Vec<(SocketAddr, Result<T, ChannelError>)>) -> Answers<T> {
     answers
         .into_iter()
-        .map(|(address, answer)| (address, answer.map_err(|wrong| wrong.into_error(false))))
+        .map(|(address, answer)| (address, answer.map_err(|failed| failed.into_error(false))))
         .collect()
 }
 
-fn whoami((address, seen): (SocketAddr, Result<Seen, Wrong>)) -> Result<Whoami, Wrong> {
+fn whoami((address, seen): (SocketAddr, Result<Seen, ChannelError>)) -> Result<Whoami, ChannelError> {
     match seen? {
         Seen::Whoami(whoami) => Ok(whoami),
-        _ => Err(not_asked(address)),
+        _ => Err(mismatched_response(address)),
     }
 }
 
-fn map((address, seen): (SocketAddr, Result<Seen, Wrong>)) -> Result<ClusterMap, Wrong> {
+fn map((address, seen): (SocketAddr, Result<Seen, ChannelError>)) -> Result<ClusterMap, ChannelError> {
     match seen? {
         Seen::Map(map) => Ok(*map),
-        _ => Err(not_asked(address)),
+        _ => Err(mismatched_response(address)),
     }
 }
 
-fn status((address, seen): (SocketAddr, Result<Seen, Wrong>)) -> Result<NodeStatus, Wrong> {
+fn status((address, seen): (SocketAddr, Result<Seen, ChannelError>)) -> Result<NodeStatus, ChannelError> {
     match seen? {
         Seen::Status(status) => Ok(*status),
-        _ => Err(not_asked(address)),
+        _ => Err(mismatched_response(address)),
     }
 }
 
-fn telemetry((address, seen): (SocketAddr, Result<Seen, Wrong>)) -> Result<Page, Wrong> {
+fn telemetry((address, seen): (SocketAddr, Result<Seen, ChannelError>)) -> Result<Page, ChannelError> {
     match seen? {
         Seen::Telemetry(page) => Ok(*page),
-        _ => Err(not_asked(address)),
+        _ => Err(mismatched_response(address)),
     }
 }
 
-fn cluster((address, seen): (SocketAddr, Result<Seen, Wrong>)) -> Result<ClusterView, Wrong> {
+fn cluster((address, seen): (SocketAddr, Result<Seen, ChannelError>)) -> Result<ClusterView, ChannelError> {
     match seen? {
         Seen::Cluster(cluster) => Ok(*cluster),
-        _ => Err(not_asked(address)),
+        _ => Err(mismatched_response(address)),
     }
 }
 
-fn ring((address, seen): (SocketAddr, Result<Seen, Wrong>)) -> Result<RingView, Wrong> {
+fn ring((address, seen): (SocketAddr, Result<Seen, ChannelError>)) -> Result<RingView, ChannelError> {
     match seen? {
         Seen::Ring(ring) => Ok(*ring),
-        _ => Err(not_asked(address)),
+        _ => Err(mismatched_response(address)),
     }
 }
 
-fn plan((address, seen): (SocketAddr, Result<Seen, Wrong>)) -> Result<Plan, Wrong> {
+fn plan((address, seen): (SocketAddr, Result<Seen, ChannelError>)) -> Result<Plan, ChannelError> {
     match seen? {
         Seen::Plan(plan) => Ok(*plan),
-        _ => Err(not_asked(address)),
+        _ => Err(mismatched_response(address)),
     }
 }
 
-fn proposals((address, seen): (SocketAddr, Result<Seen, Wrong>)) -> Result<Vec<Proposal>, Wrong> {
+fn proposals(
+    (address, seen): (SocketAddr, Result<Seen, ChannelError>),
+) -> Result<Vec<Proposal>, ChannelError> {
     match seen? {
         Seen::Proposals(proposals) => Ok(proposals),
-        _ => Err(not_asked(address)),
+        _ => Err(mismatched_response(address)),
     }
 }
 
-fn transfers((address, seen): (SocketAddr, Result<Seen, Wrong>)) -> Result<Vec<Transfer>, Wrong> {
+fn transfers(
+    (address, seen): (SocketAddr, Result<Seen, ChannelError>),
+) -> Result<Vec<Transfer>, ChannelError> {
     match seen? {
         Seen::Transfers(transfers) => Ok(transfers),
-        _ => Err(not_asked(address)),
+        _ => Err(mismatched_response(address)),
     }
 }
 
-fn repair((address, seen): (SocketAddr, Result<Seen, Wrong>)) -> Result<RepairStatus, Wrong> {
+fn repair((address, seen): (SocketAddr, Result<Seen, ChannelError>)) -> Result<RepairStatus, ChannelError> {
     match seen? {
         Seen::Repair(repair) => Ok(*repair),
-        _ => Err(not_asked(address)),
+        _ => Err(mismatched_response(address)),
     }
 }
 
-fn quarantine((address, seen): (SocketAddr, Result<Seen, Wrong>)) -> Result<QuarantinePage, Wrong> {
+fn quarantine(
+    (address, seen): (SocketAddr, Result<Seen, ChannelError>),
+) -> Result<QuarantinePage, ChannelError> {
     match seen? {
         Seen::Quarantine(page) => Ok(*page),
-        _ => Err(not_asked(address)),
+        _ => Err(mismatched_response(address)),
     }
 }
 
 /// Whether a node returned an error that any other node would return too.
-fn is_final(wrong: &Wrong) -> bool {
-    wrong.failure().is_some_and(|failure| !failure.is_worth_retrying())
+fn is_final(failed: &ChannelError) -> bool {
+    failed.failure().is_some_and(|failure| !failure.is_worth_retrying())
 }
 
-fn not_asked(address: SocketAddr) -> Wrong {
+fn mismatched_response(address: SocketAddr) -> ChannelError {
     let trouble = Trouble::Strange("the response does not match the request".to_owned());
-    Wrong::strange(Attempt { node: address.to_string(), trouble })
+    ChannelError::unexpected_response(Attempt { node: address.to_string(), trouble })
 }
 
 #[cfg(test)]
@@ -475,12 +481,12 @@ mod tests {
     use shared::error::Failure;
 
     use super::*;
-    use crate::fixture::{Fixture, brisk};
+    use crate::fixture::{Fixture, test_settings};
     use crate::sample;
 
     async fn observer(fixture: &Fixture) -> Observer {
         let operator = fixture.credentials(&Subject::Operator("observer".parse().unwrap()));
-        Observer::connect_with(&fixture.addresses(), &operator, &brisk()).await.unwrap()
+        Observer::connect_with(&fixture.addresses(), &operator, &test_settings()).await.unwrap()
     }
 
     fn view(version: u64) -> ClusterView {
@@ -507,7 +513,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_newest_view_counts_and_whoever_is_silent_is_not_waited_for() {
+    async fn returns_newest_view_without_waiting_for_unresponsive_nodes() {
         let fixture = Fixture::of(3);
         *fixture.shared.look.lock().unwrap() = Box::new(|number, _| match number {
             0 => Some(Ok(Seen::Cluster(Box::new(view(4))))),
@@ -526,12 +532,12 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_next_is_asked_where_one_cannot_say_and_nobody_where_one_refuses() {
+    async fn fails_over_on_transient_errors_but_not_rejections() {
         let fixture = Fixture::of(3);
         let asked: Arc<Mutex<Vec<usize>>> = Arc::default();
-        let heard = Arc::clone(&asked);
+        let received = Arc::clone(&asked);
         *fixture.shared.look.lock().unwrap() = Box::new(move |number, _| {
-            heard.lock().unwrap().push(number);
+            received.lock().unwrap().push(number);
             match number {
                 0 => Some(Err(Failure::Waiting { node: "n1".into() })),
                 1 => None,

@@ -16,11 +16,11 @@ pub fn near_text(typed: &str, known: impl IntoIterator<Item = String>) -> Vec<St
 }
 
 fn nearest<T: Ord>(typed: &str, known: impl IntoIterator<Item = T>, text: impl Fn(&T) -> &str) -> Vec<T> {
-    let wrong_max = (typed.chars().count() / 3).max(1);
+    let distance_max = (typed.chars().count() / 3).max(1);
     let mut found: Vec<(usize, T)> = known
         .into_iter()
         .map(|known| (strsim::levenshtein(typed, text(&known)), known))
-        .filter(|(wrong, _)| *wrong <= wrong_max)
+        .filter(|(distance, _)| *distance <= distance_max)
         .collect();
     found.sort();
     found.into_iter().take(3).map(|(_, known)| known).collect()
@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_free_name_is_like_the_one_that_is_taken() {
+    fn free_name_resembles_the_taken_name() {
         let known: Vec<Name> = ["node-3", "node-3b"].map(|name| name.parse().unwrap()).into();
         assert_eq!(free_name(&known[0], &[&known[0], &known[1]]).as_str(), "node-3c");
         let long: Name = "n".repeat(63).parse().unwrap();
@@ -48,7 +48,7 @@ mod tests {
     }
 
     #[test]
-    fn the_most_similar_name_comes_first_and_strangers_do_not_come() {
+    fn suggests_only_similar_names_closest_first() {
         let known: Vec<Name> = ["sessions", "session", "default"].map(|name| name.parse().unwrap()).into();
         let found = near("sesions", &known);
         assert_eq!(found.iter().map(Name::as_str).collect::<Vec<_>>(), ["sessions", "session"]);

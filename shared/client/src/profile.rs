@@ -85,7 +85,7 @@ pub enum ProfileError {
     #[error("{PROFILE_VARIABLE}: {0}")]
     BadName(#[from] shared::id::NotAName),
     /// No profile is selected.
-    #[error("{}", nobody_said(.path, *.is_there))]
+    #[error("{}", no_current_message(.path, *.is_there))]
     NoneCurrent {
         /// The profiles file.
         path: PathBuf,
@@ -105,7 +105,7 @@ pub enum ProfileError {
         names: Vec<Name>,
     },
     /// The profile has no certificate with a suitable role.
-    #[error("the profile has no certificate for {wanted}: the role must be {}", spelled(.roles))]
+    #[error("the profile has no certificate for {wanted}: the role must be {}", join_roles(.roles))]
     NoCertificate {
         /// A description of the attempted action.
         wanted: &'static str,
@@ -117,7 +117,7 @@ pub enum ProfileError {
     Credentials(#[from] CredentialsError),
 }
 
-fn nobody_said(path: &Path, is_there: bool) -> String {
+fn no_current_message(path: &Path, is_there: bool) -> String {
     let path = path.display();
     if is_there {
         format!("no current profile is set in {path}")
@@ -131,7 +131,7 @@ fn known(names: &[Name]) -> String {
     if names.is_empty() { String::new() } else { format!("; available profiles: {}", names.join(", ")) }
 }
 
-fn spelled(roles: &[Role]) -> String {
+fn join_roles(roles: &[Role]) -> String {
     roles.iter().map(|role| role.as_str()).collect::<Vec<_>>().join(" or ")
 }
 
@@ -196,7 +196,7 @@ impl Profile {
     }
 
     /// Resolves all paths against `folder`, and expands a leading `~` to the home directory.
-    fn within(mut self, folder: &Path) -> Self {
+    fn resolve_paths(mut self, folder: &Path) -> Self {
         let absolute = |path: &Path| match (path.strip_prefix("~"), std::env::home_dir()) {
             (Ok(below), Some(home)) if !folder.join("~").exists() => home.join(below),
             _ => folder.join(path),
@@ -276,11 +276,11 @@ impl Profiles {
     /// This overwrites changes made since the file was loaded, so load and save close together.
     pub fn save(&self) -> Result<(), ProfileError> {
         let failed = |source| ProfileError::File { verb: "write", path: self.path.clone(), source };
-        let text = edit::changed(&self.text, &self.read, &self.contents)
+        let text = edit::apply_changes(&self.text, &self.read, &self.contents)
             .map_err(|error| failed(io::Error::other(error)))?;
         // Follow a symlink instead of replacing it.
         let target = fs::canonicalize(&self.path).unwrap_or_else(|_| self.path.clone());
-        write_whole(&target, &edit::as_it_was_saved(&target, text)).map_err(failed)
+        write_atomically(&target, &edit::with_original_encoding(&target, text)).map_err(failed)
     }
 
     /// The path of the profiles file.
@@ -333,14 +333,14 @@ impl Profiles {
     /// Looks up a profile by name, with its paths resolved.
     pub fn get(&self, name: &Name) -> Result<Profile, ProfileError> {
         match self.contents.profile.get(name) {
-            Some(entry) => Ok(entry.profile.clone().within(self.folder())),
+            Some(entry) => Ok(entry.profile.clone().resolve_paths(self.folder())),
             None => Err(self.unknown(name.clone())),
         }
     }
 
     /// Selects a profile: the given name, else `DYNAMO_PROFILE`, else the current one.
-    pub fn choose(&self, asked_for: Option<&Name>) -> Result<(Name, Profile), ProfileError> {
-        let name = match (asked_for, std::env::var(PROFILE_VARIABLE)) {
+    pub fn choose(&self, requested: Option<&Name>) -> Result<(Name, Profile), ProfileError> {
+        let name = match (requested, std::env::var(PROFILE_VARIABLE)) {
             (Some(name), _) => name.clone(),
             (None, Ok(name)) if !name.is_empty() => name.parse()?,
             _ => self.current().cloned().ok_or_else(|| self.none_current())?,
@@ -352,7 +352,10 @@ impl Profiles {
     /// All profiles in name order, with their paths resolved.
     pub fn iter(&self) -> impl Iterator<Item = (&Name, Profile)> {
         let folder = self.folder();
-        self.contents.profile.iter().map(move |(name, entry)| (name, entry.profile.clone().within(folder)))
+        self.contents
+            .profile
+            .iter()
+            .map(move |(name, entry)| (name, entry.profile.clone().resolve_paths(folder)))
     }
 
     fn folder(&self) -> &Path {
@@ -381,23 +384,23 @@ fn place(text: &str, at: usize) -> String {
 }
 
 /// Writes, syncs and renames a temporary file, so that a crash leaves either the old contents or the new.
-fn write_whole(path: &Path, text: &str) -> io::Result<()> {
+fn write_atomically(path: &Path, text: &str) -> io::Result<()> {
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
-    let mut beside = path.as_os_str().to_owned();
-    beside.push(format!(".{}.new", std::process::id()));
-    let beside = PathBuf::from(beside);
+    let mut temp_path = path.as_os_str().to_owned();
+    temp_path.push(format!(".{}.new", std::process::id()));
+    let temp_path = PathBuf::from(temp_path);
     let written = OpenOptions::new()
         .write(true)
         .create(true)
         .truncate(true)
         .mode(0o600)
-        .open(&beside)
+        .open(&temp_path)
         .and_then(|mut file| file.write_all(text.as_bytes()).and_then(|()| file.sync_all()))
-        .and_then(|()| fs::rename(&beside, path));
+        .and_then(|()| fs::rename(&temp_path, path));
     if written.is_err() {
         // Report the original error. A leftover temporary file is harmless.
-        let _ = fs::remove_file(&beside);
+        let _ = fs::remove_file(&temp_path);
     }
     written?;
     File::open(folder)?.sync_all()
@@ -430,7 +433,7 @@ mod tests {
 
     /// Users edit this file, with any editor.
     #[test]
-    fn a_change_leaves_every_other_byte_of_the_file() {
+    fn edits_preserve_formatting() {
         const FILE: &str = "# my notes\ncurrent = 'one' # for now\n\n[thresholds]\nhints-age = \"1h30m\"\n\n\
             [profile.two]  # the other\nca = \"two.pem\"\naddresses = [\n  \"10.0.0.1:7000\", # the first\n]\n\n\
             [profile.one]\naddresses = []\nca = 'one.pem'\nprotected = false\n[profile.one.client]\nkey = 'k'\ncert = 'c'\n";
@@ -462,14 +465,14 @@ mod tests {
     }
 
     #[test]
-    fn a_home_folder_is_found_from_everywhere() {
+    fn tilde_expands_to_home_directory() {
         let folder = tempfile::tempdir().unwrap();
-        let found = Profile { ca: "~/ca.pem".into(), ..profile() }.within(folder.path());
+        let found = Profile { ca: "~/ca.pem".into(), ..profile() }.resolve_paths(folder.path());
         assert_eq!(found.ca, std::env::home_dir().unwrap().join("ca.pem"));
     }
 
     #[test]
-    fn what_is_saved_is_loaded_again_beside_what_was_there() {
+    fn saving_keeps_existing_profiles() {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("new/folder/config.toml");
         let mut profiles = Profiles::load(Some(&path)).unwrap();
@@ -531,7 +534,7 @@ mod tests {
     }
 
     #[test]
-    fn a_link_stays_a_link() {
+    fn saving_preserves_symlink() {
         let home = tempfile::tempdir().unwrap();
         let (link, real) = (home.path().join("config.toml"), home.path().join("real.toml"));
         fs::write(&real, "").unwrap();
@@ -557,7 +560,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_file_is_refused_with_the_line_that_is_wrong() {
+    fn parse_errors_give_the_line() {
         let refused = |text| Profiles::parse("config.toml".into(), text).unwrap_err().to_string();
         let unknown = refused("current = \"dev\"\n[profile.dev]\naddresses = []\nca = \"x\"\ncolour = 1\n");
         assert!(unknown.starts_with("config.toml, line 5, column 1: unknown field `colour`"), "{unknown}");
@@ -574,7 +577,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_profile_is_named_beside_the_known_ones() {
+    fn unknown_profile_error_lists_available_profiles() {
         let mut profiles = Profiles::parse("config.toml".into(), "").unwrap();
         profiles.set(name("dev"), profile());
         let error = profiles.get(&name("prod")).unwrap_err().to_string();

@@ -62,22 +62,22 @@ impl Default for Settings {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct AttemptTimeouts {
     /// Until the connection is established.
-    pub(crate) to_dial: Duration,
+    pub(crate) connect: Duration,
     /// Between any two received packets, once the request is sent.
-    pub(crate) in_silence: Duration,
+    pub(crate) idle: Duration,
     /// For the whole attempt.
-    pub(crate) to_answer: Duration,
+    pub(crate) total: Duration,
 }
 
 impl Settings {
     /// The failover timeouts of one attempt, given the time left until the deadline.
     pub(crate) fn timeouts(&self, left: Duration, round_trip: Duration) -> AttemptTimeouts {
         let stretched = |timeout: Duration| timeout.saturating_add(round_trip * ROUND_TRIPS_MAX);
-        let to_answer = stretched(self.attempt_max).min(left / 3);
+        let total = stretched(self.attempt_max).min(left / 3);
         AttemptTimeouts {
-            to_dial: stretched(self.dial_max).min(to_answer),
-            in_silence: stretched(self.quiet_max).min(to_answer),
-            to_answer,
+            connect: stretched(self.dial_max).min(total),
+            idle: stretched(self.quiet_max).min(total),
+            total,
         }
     }
 
@@ -92,12 +92,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_attempt_gets_a_third_of_what_is_left_and_no_more_than_its_bound() {
+    fn attempt_timeout_is_capped_at_a_third_of_remaining_time() {
         let settings = Settings::default();
         let ms = Duration::from_millis;
         let timeouts = |left, round_trip| {
-            let AttemptTimeouts { to_dial, in_silence, to_answer } = settings.timeouts(left, round_trip);
-            (to_dial, in_silence, to_answer)
+            let AttemptTimeouts { connect, idle, total } = settings.timeouts(left, round_trip);
+            (connect, idle, total)
         };
         assert_eq!(timeouts(ms(10_000), ms(0)), (ms(250), ms(250), ms(1000)));
         assert_eq!(timeouts(ms(10_000), ms(300)), (ms(1450), ms(1450), ms(2200)));
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn pauses_double() {
+    fn backoff_doubles() {
         let settings = Settings::default();
         let pauses: Vec<u128> = (2..5).map(|round| settings.pause_before(round).as_millis()).collect();
         assert_eq!(pauses, [100, 200, 400]);

@@ -27,7 +27,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_word_stays_one_whatever_is_in_it() {
+    fn quoting_yields_a_single_argument() {
         assert_eq!(quoted("/etc/dynamo/staging.toml"), "/etc/dynamo/staging.toml");
         assert_eq!(quoted("/it's here; rm x"), r"'/it'\''s here; rm x'");
         assert_eq!(["", "-x", "=x", "~", "a b", "$x"].map(is_plain), [false; 6]);

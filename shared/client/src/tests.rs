@@ -30,7 +30,7 @@ use shared::wire::look::{Look, Seen, Whoami};
 use shared::wire::rpc::{Answer, Request, Verb};
 
 use crate::error::ClientError;
-use crate::fixture::{Fixture, Reply, brisk, default_bucket, hasty, key};
+use crate::fixture::{Fixture, Reply, default_bucket, fast_failover, key, test_settings};
 use crate::options::{GetOptions, KeysOptions, PutOptions, UpdateOptions};
 use crate::sample;
 use crate::settings::Settings;
@@ -77,8 +77,8 @@ async fn get(client: &Client, name: &str) -> Result<Got, ClientError> {
     client.get(&default_bucket(), &key(name), &GetOptions::default()).await
 }
 
-fn nodes(heard: &[(usize, Request)]) -> Vec<usize> {
-    heard.iter().map(|(node, _)| *node).collect()
+fn nodes(received: &[(usize, Request)]) -> Vec<usize> {
+    received.iter().map(|(node, _)| *node).collect()
 }
 
 #[tokio::test]
@@ -88,30 +88,30 @@ async fn a_request_goes_to_the_first_owner_directly() {
     let client = fixture.client().await;
     for name in ["cart:1", "cart:2", "cart:3", "cart:4"] {
         put(&client, name).await.unwrap();
-        let (node, request) = fixture.heard().pop().unwrap();
+        let (node, request) = fixture.received().pop().unwrap();
         assert_eq!(node, fixture.owners(&key(name))[0]);
         assert!(
             matches!(request.verb, Verb::Put(put) if put.bucket == sample::BUCKET && put.key == key(name))
         );
     }
-    assert_eq!(fixture.heard().len(), 4);
+    assert_eq!(fixture.received().len(), 4);
 }
 
 #[tokio::test]
-async fn the_next_owner_is_asked_under_the_same_name_when_one_fails() {
+async fn failover_reuses_the_request_id() {
     let fixture = Fixture::of(3);
     let owners = fixture.owners(&key("cart"));
     fixture.script(owners[1], |_| Reply::Answer(written(1)));
     put(&fixture.client().await, "cart").await.unwrap();
-    let heard = fixture.heard();
-    assert_eq!(nodes(&heard), owners[..2]);
-    let ((_, first), (_, second)) = (&heard[0], &heard[1]);
+    let received = fixture.received();
+    assert_eq!(nodes(&received), owners[..2]);
+    let ((_, first), (_, second)) = (&received[0], &received[1]);
     assert_eq!((first.id, first.sent_ms, &first.verb), (second.id, second.sent_ms, &second.verb));
     assert!(second.timeout_ms <= first.timeout_ms && first.timeout_ms < 30_000, "within the deadline");
 }
 
 #[tokio::test]
-async fn a_put_is_vouched_for_only_if_it_was_sent_once_and_has_succeeded() {
+async fn sent_once_lists_only_first_attempt_successes() {
     let fixture = Fixture::of(1);
     let mut replies = [true, false, true, true, true].into_iter();
     fixture.script(0, move |_| match replies.next() {
@@ -123,7 +123,7 @@ async fn a_put_is_vouched_for_only_if_it_was_sent_once_and_has_succeeded() {
         put(&client, "cart").await.unwrap();
     }
     let (ids, vouched): (Vec<_>, Vec<_>) =
-        fixture.heard().into_iter().map(|(_, request)| (request.id, request.sent_once)).unzip();
+        fixture.received().into_iter().map(|(_, request)| (request.id, request.sent_once)).unzip();
     assert_eq!(vouched, [vec![], vec![ids[0]], vec![], vec![], vec![ids[3]]]);
 }
 
@@ -132,56 +132,57 @@ async fn put_past_a_slow_owner(fixture: &Fixture) -> (Client, Vec<usize>) {
     let owners = fixture.owners(&key("cart"));
     fixture.script(owners[0], |_| Reply::Hold(written(1)));
     fixture.script(owners[1], |_| Reply::Release);
-    let client =
-        Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), hasty()).await.unwrap();
+    let client = Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), fast_failover())
+        .await
+        .unwrap();
     put(&client, "cart").await.unwrap();
     (client, owners)
 }
 
 #[tokio::test]
-async fn a_put_that_is_answered_after_another_node_was_asked_is_not_vouched_for() {
+async fn sent_once_omits_put_that_failed_over() {
     let fixture = Fixture::of(2);
     let (client, owners) = put_past_a_slow_owner(&fixture).await;
-    let first = fixture.heard()[0].1.id;
+    let first = fixture.received()[0].1.id;
     fixture.script(owners[0], |_| Reply::Answer(written(1)));
     fixture.script(owners[1], |_| Reply::Fail(quorum_not_met()));
     put(&client, "cart").await.unwrap();
-    assert!(fixture.heard().iter().all(|(_, request)| !request.sent_once.contains(&first)));
+    assert!(fixture.received().iter().all(|(_, request)| !request.sent_once.contains(&first)));
 }
 
 #[tokio::test]
-async fn two_requests_have_two_names() {
+async fn requests_have_distinct_ids() {
     let fixture = Fixture::of(3);
     fixture.script_all(|_| Reply::Answer(written(1)));
     let client = fixture.client().await;
     put(&client, "cart").await.unwrap();
     put(&client, "cart").await.unwrap();
-    let names: BTreeSet<_> = fixture.heard().iter().map(|(_, request)| request.id).collect();
+    let names: BTreeSet<_> = fixture.received().iter().map(|(_, request)| request.id).collect();
     assert_eq!(names.len(), 2);
 }
 
 #[tokio::test]
-async fn a_failure_that_will_not_change_is_not_tried_again() {
+async fn permanent_failure_is_not_retried() {
     let fixture = Fixture::of(3);
     fixture.script_all(|_| Reply::Fail(Failure::ContextForged));
     let error = put(&fixture.client().await, "cart").await.unwrap_err();
     assert_eq!((error.code(), error.outcome()), ("context-forged", Outcome::Unchanged));
-    assert_eq!(fixture.heard().len(), 1);
+    assert_eq!(fixture.received().len(), 1);
 }
 
 #[tokio::test]
-async fn every_owner_is_asked_in_every_round_before_a_quorum_is_given_up() {
+async fn quorum_failure_tries_every_owner_in_every_round() {
     let fixture = Fixture::of(3);
     fixture.script_all(|_| Reply::Fail(quorum_not_met()));
     let error = put(&fixture.client().await, "cart").await.unwrap_err();
     assert_eq!((error.code(), error.outcome()), ("quorum-not-met", Outcome::Unchanged));
     let owners = fixture.owners(&key("cart"));
-    assert_eq!(nodes(&fixture.heard()), [owners.clone(), owners].concat());
+    assert_eq!(nodes(&fixture.received()), [owners.clone(), owners].concat());
     assert!(error.cause().unwrap().contains("n1: quorum not met: 1 of 2"), "{error:?}");
 }
 
 #[tokio::test]
-async fn a_silent_owner_is_passed_by_and_asked_last_the_next_time() {
+async fn unresponsive_owner_is_skipped_then_tried_last() {
     let fixture = Fixture::of(3);
     fixture.script_all(|_| Reply::Answer(written(1)));
     let owners = fixture.owners(&key("cart"));
@@ -189,65 +190,65 @@ async fn a_silent_owner_is_passed_by_and_asked_last_the_next_time() {
     let client = Client::connect_with(
         &fixture.addresses(),
         &fixture.client_credentials(),
-        Settings { avoid_min: Duration::from_mins(1), avoid_max: Duration::from_mins(1), ..hasty() },
+        Settings { avoid_min: Duration::from_mins(1), avoid_max: Duration::from_mins(1), ..fast_failover() },
     )
     .await
     .unwrap();
     put(&client, "cart").await.unwrap();
-    let before = nodes(&fixture.heard());
+    let before = nodes(&fixture.received());
     assert_eq!(before[..2], owners[..2]);
     put(&client, "cart").await.unwrap();
-    assert_eq!(nodes(&fixture.heard())[before.len()], owners[1], "the silent one is avoided");
+    assert_eq!(nodes(&fixture.received())[before.len()], owners[1], "the silent one is avoided");
 }
 
 #[tokio::test]
-async fn of_owners_that_have_all_failed_the_one_that_has_for_longest_is_asked_last() {
+async fn longest_failing_owner_is_tried_last() {
     let fixture = Fixture::of(3);
-    fixture.script_all(|_| Reply::Hang);
+    fixture.script_all(|_| Reply::Disconnect);
     let (owners, minute) = (fixture.owners(&key("cart")), Duration::from_mins(1));
-    let settings = Settings { avoid_min: minute, avoid_max: minute, rounds_max: 1, ..brisk() };
+    let settings = Settings { avoid_min: minute, avoid_max: minute, rounds_max: 1, ..test_settings() };
     let client =
         Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), settings).await.unwrap();
     put(&client, "cart").await.unwrap_err();
-    assert_eq!(nodes(&fixture.heard()), owners);
+    assert_eq!(nodes(&fixture.received()), owners);
     put(&client, "cart").await.unwrap_err();
-    assert_eq!(nodes(&fixture.heard())[3..], [owners[2], owners[1], owners[0]]);
+    assert_eq!(nodes(&fixture.received())[3..], [owners[2], owners[1], owners[0]]);
 }
 
 #[tokio::test]
-async fn no_put_is_spent_on_finding_out_whether_a_silent_owner_is_back() {
+async fn recovery_is_detected_by_probe_instead_of_put() {
     let fixture = Fixture::of(3);
     fixture.script_all(|_| Reply::Answer(written(1)));
     let owners = fixture.owners(&key("cart"));
     fixture.script(owners[0], |_| Reply::Silence);
-    let settings = Settings { avoid_min: Duration::ZERO, ..hasty() };
+    let settings = Settings { avoid_min: Duration::ZERO, ..fast_failover() };
     let client =
         Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), settings).await.unwrap();
     put(&client, "cart").await.unwrap();
     fixture.script(owners[0], |_| Reply::Answer(written(1)));
-    let before = fixture.heard().len();
+    let before = fixture.received().len();
     let returns = async {
-        while !nodes(&fixture.heard()[before..]).contains(&owners[0]) {
+        while !nodes(&fixture.received()[before..]).contains(&owners[0]) {
             put(&client, "cart").await.unwrap();
         }
     };
     tokio::time::timeout(Duration::from_mins(1), returns)
         .await
         .expect("it answers a probe, and is asked again");
-    assert_ne!(nodes(&fixture.heard())[before], owners[0]);
+    assert_ne!(nodes(&fixture.received())[before], owners[0]);
 }
 
 #[tokio::test]
-async fn a_slow_owner_is_still_listened_to_while_the_next_is_asked() {
+async fn slow_attempt_stays_open_during_failover() {
     let fixture = Fixture::of(3);
     let (_client, owners) = put_past_a_slow_owner(&fixture).await;
-    assert_eq!(nodes(&fixture.heard())[..2], owners[..2]);
+    assert_eq!(nodes(&fixture.received())[..2], owners[..2]);
 }
 
 /// One owner is dead, and the other two briefly fail to reach quorum. The client must retry them instead of
 /// waiting for the dead one until the deadline.
 #[tokio::test]
-async fn a_silent_owner_does_not_keep_the_others_from_being_asked_again() {
+async fn unresponsive_owner_does_not_block_retries() {
     let fixture = Fixture::of(3);
     let owners = fixture.owners(&key("cart"));
     fixture.script(owners[0], |_| Reply::Silence);
@@ -258,15 +259,16 @@ async fn a_silent_owner_does_not_keep_the_others_from_being_asked_again() {
             if asked == 1 { Reply::Fail(quorum_not_met()) } else { Reply::Answer(written(1)) }
         });
     }
-    let client =
-        Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), hasty()).await.unwrap();
+    let client = Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), fast_failover())
+        .await
+        .unwrap();
     put(&client, "cart").await.unwrap();
-    assert_eq!(nodes(&fixture.heard()), [owners[0], owners[1], owners[2], owners[1]]);
+    assert_eq!(nodes(&fixture.received()), [owners[0], owners[1], owners[2], owners[1]]);
 }
 
 /// A frozen node acknowledges no packets, so the client must fail over before the attempt timeout.
 #[tokio::test]
-async fn a_node_that_is_not_heard_at_all_has_less_time_than_one_that_is_slow() {
+async fn fails_over_early_when_no_packets_arrive() {
     let fixture = Fixture::of(3);
     let owners = fixture.owners(&key("cart"));
     fixture.script(owners[0], |_| Reply::Silence);
@@ -275,19 +277,19 @@ async fn a_node_that_is_not_heard_at_all_has_less_time_than_one_that_is_slow() {
         timeout: Duration::from_hours(1),
         attempt_max: Duration::from_hours(1),
         quiet_max: Duration::from_millis(200),
-        ..brisk()
+        ..test_settings()
     };
     let client =
         Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), settings).await.unwrap();
     let put = put(&client, "cart");
     tokio::time::timeout(Duration::from_secs(30), put).await.expect("it does not wait for an hour").unwrap();
-    assert_eq!(nodes(&fixture.heard())[..2], owners[..2]);
+    assert_eq!(nodes(&fixture.received())[..2], owners[..2]);
 }
 
 #[tokio::test]
-async fn a_write_whose_answers_are_lost_has_an_unknown_outcome_and_a_read_has_none() {
+async fn lost_responses_leave_only_writes_unknown() {
     let fixture = Fixture::of(3);
-    fixture.script_all(|_| Reply::Hang);
+    fixture.script_all(|_| Reply::Disconnect);
     let client = fixture.client().await;
     let error = put(&client, "cart").await.unwrap_err();
     assert_eq!((error.code(), error.outcome()), ("outcome-unknown", Outcome::Unknown));
@@ -296,32 +298,32 @@ async fn a_write_whose_answers_are_lost_has_an_unknown_outcome_and_a_read_has_no
 }
 
 #[tokio::test]
-async fn one_lost_answer_keeps_the_outcome_unknown_whatever_the_others_say() {
+async fn one_lost_response_keeps_the_outcome_unknown() {
     let fixture = Fixture::of(3);
     fixture.script_all(|_| Reply::Fail(quorum_not_met()));
-    fixture.script(fixture.owners(&key("cart"))[0], |_| Reply::Hang);
+    fixture.script(fixture.owners(&key("cart"))[0], |_| Reply::Disconnect);
     let error = put(&fixture.client().await, "cart").await.unwrap_err();
     assert_eq!(error.outcome(), Outcome::Unknown);
     assert!(error.cause().unwrap().contains("quorum not met"), "{error:?}");
 }
 
 #[tokio::test]
-async fn a_write_that_is_still_under_way_at_the_deadline_has_an_unknown_outcome() {
+async fn write_in_flight_at_deadline_has_unknown_outcome() {
     let fixture = Fixture::of(3);
     fixture.script_all(|_| Reply::Answer(written(1)));
     let client = fixture.client().await;
     put(&client, "cart").await.unwrap();
-    let before = fixture.heard().len();
+    let before = fixture.received().len();
     fixture.script_all(|_| Reply::Silence);
     let options = PutOptions { timeout: Some(Duration::from_secs(1)), ..PutOptions::default() };
     let error = client.put(&default_bucket(), &key("cart"), Value::from("milk"), &options).await.unwrap_err();
     assert_eq!(error.outcome(), Outcome::Unknown);
-    let names: BTreeSet<_> = fixture.heard()[before..].iter().map(|(_, request)| request.id).collect();
+    let names: BTreeSet<_> = fixture.received()[before..].iter().map(|(_, request)| request.id).collect();
     assert_eq!(names.len(), 1, "one name, however often it was asked");
 }
 
 #[tokio::test]
-async fn an_unknown_outcome_is_cleared_up_by_asking_again_under_the_same_name() {
+async fn retry_resolves_unknown_outcome() {
     let fixture = Fixture::of(3);
     let owners = fixture.owners(&key("cart"));
     fixture.script(owners[0], |_| Reply::Fail(Failure::OutcomeUnknown { needed: 2, reached: 1 }));
@@ -330,7 +332,7 @@ async fn an_unknown_outcome_is_cleared_up_by_asking_again_under_the_same_name() 
 }
 
 #[tokio::test]
-async fn a_reply_of_a_newer_state_has_the_map_fetched() {
+async fn newer_metadata_version_triggers_map_refresh() {
     let fixture = Fixture::of(3);
     fixture.script_all(|_| Reply::Answer(written(1)));
     let client = fixture.client().await;
@@ -346,7 +348,7 @@ async fn a_reply_of_a_newer_state_has_the_map_fetched() {
 }
 
 #[tokio::test]
-async fn a_bucket_made_since_is_found_and_one_that_is_not_there_is_named_beside_those_that_look_like_it() {
+async fn finds_new_bucket_and_suggests_names_for_unknown_one() {
     let fixture = Fixture::of(3);
     fixture.script_all(|_| Reply::Answer(got(&[])));
     let client = fixture.client().await;
@@ -368,7 +370,7 @@ async fn a_bucket_made_since_is_found_and_one_that_is_not_there_is_named_beside_
 }
 
 #[tokio::test]
-async fn what_cannot_be_is_refused_before_anybody_is_asked() {
+async fn invalid_request_is_rejected_locally() {
     let fixture = Fixture::of(3);
     let client = fixture.client().await;
     let four = GetOptions { r: Some(4), ..GetOptions::default() };
@@ -377,7 +379,7 @@ async fn what_cannot_be_is_refused_before_anybody_is_asked() {
     let long = Value::from(vec![0; 1025]);
     let error = client.put(&default_bucket(), &key("a"), long, &PutOptions::default()).await.unwrap_err();
     assert_eq!(error.code(), "value-too-long");
-    assert!(fixture.heard().is_empty());
+    assert!(fixture.received().is_empty());
 }
 
 #[tokio::test]
@@ -385,16 +387,17 @@ async fn a_certificate_of_another_authority_or_role_is_not_authorised() {
     let (fixture, other) = (Fixture::of(3), Fixture::of(1));
     let operator = fixture.credentials(&Subject::Operator("observer".parse().unwrap()));
     for credentials in [other.client_credentials(), operator] {
-        let error = Client::connect_with(&fixture.addresses(), &credentials, brisk()).await.unwrap_err();
+        let error =
+            Client::connect_with(&fixture.addresses(), &credentials, test_settings()).await.unwrap_err();
         assert_eq!(error.code(), "not-authorised", "{error:?}");
     }
 }
 
 #[tokio::test]
-async fn where_nobody_listens_no_node_is_reachable() {
+async fn unresponsive_seed_gives_no_node_reachable() {
     let deaf = UdpSocket::bind(("127.0.0.1", 0)).unwrap();
     let fixture = Fixture::of(1);
-    let mut settings = brisk();
+    let mut settings = test_settings();
     settings.link.handshake_timeout = Duration::from_millis(200);
     let addresses = [deaf.local_addr().unwrap().to_string()];
     let error = Client::connect_with(&addresses, &fixture.client_credentials(), settings).await.unwrap_err();
@@ -407,12 +410,13 @@ async fn one_seed_that_is_up_is_enough() {
     let deaf = UdpSocket::bind(("127.0.0.1", 0)).unwrap();
     let fixture = Fixture::of(3);
     let addresses = [deaf.local_addr().unwrap().to_string(), fixture.addresses()[2].clone()];
-    let client = Client::connect_with(&addresses, &fixture.client_credentials(), hasty()).await.unwrap();
+    let client =
+        Client::connect_with(&addresses, &fixture.client_credentials(), fast_failover()).await.unwrap();
     assert_eq!(client.map().members.len(), 3);
 }
 
 #[tokio::test]
-async fn an_update_merges_what_was_read_and_goes_round_again_while_others_write() {
+async fn update_merges_again_after_concurrent_write() {
     let fixture = Fixture::of(3);
     let puts = Arc::new(AtomicU32::new(0));
     fixture.script_all(move |request| match &request.verb {
@@ -451,7 +455,7 @@ async fn an_update_that_has_nothing_to_change_writes_nothing() {
     let client = fixture.client().await;
     let options = UpdateOptions::default();
     assert_eq!(client.update(&default_bucket(), &key("cart"), &options, |_| None).await.unwrap(), None);
-    assert!(fixture.heard().iter().all(|(_, request)| matches!(request.verb, Verb::Get(_))));
+    assert!(fixture.received().iter().all(|(_, request)| matches!(request.verb, Verb::Get(_))));
 }
 
 fn whoami(number: usize) -> Whoami {
@@ -470,7 +474,7 @@ fn whoami(number: usize) -> Whoami {
 }
 
 #[tokio::test]
-async fn an_onlooker_hears_who_answers_and_who_is_silent_in_order() {
+async fn observer_returns_responses_and_timeouts_in_order() {
     let fixture = Fixture::of(3);
     *fixture.shared.look.lock().unwrap() = Box::new(|number, look| match look {
         Look::Whoami if number == 1 => None,
@@ -478,7 +482,7 @@ async fn an_onlooker_hears_who_answers_and_who_is_silent_in_order() {
         _ => Some(Err(Failure::Waiting { node: format!("n{}", number + 1) })),
     });
     let operator = fixture.credentials(&Subject::Operator("observer".parse().unwrap()));
-    let observer = Observer::connect_with(&fixture.addresses(), &operator, &brisk()).await.unwrap();
+    let observer = Observer::connect_with(&fixture.addresses(), &operator, &test_settings()).await.unwrap();
     let error = observer.find_map().await.unwrap_err();
     assert_eq!(error.code(), "waiting");
     // Open all connections first, so that only the unresponsive node hits the short timeout.
@@ -496,7 +500,8 @@ async fn an_onlooker_hears_who_answers_and_who_is_silent_in_order() {
 async fn a_change_whose_answer_is_lost_has_an_unknown_outcome() {
     let fixture = Fixture::of(1);
     let administrator = fixture.credentials(&Subject::Admin("root".parse().unwrap()));
-    let admin = Administrator::connect_with(&fixture.addresses(), &administrator, &brisk()).await.unwrap();
+    let admin =
+        Administrator::connect_with(&fixture.addresses(), &administrator, &test_settings()).await.unwrap();
     let address = fixture.addresses()[0].parse().unwrap();
     let init = Init {
         name: "test".parse().unwrap(),
@@ -520,17 +525,17 @@ async fn a_change_whose_answer_is_lost_has_an_unknown_outcome() {
 }
 
 #[tokio::test]
-async fn what_an_older_node_has_no_words_for_is_not_asked_of_it_and_everything_else_is() {
-    let fixture = Fixture::speaking(Protocol::FIRST, 1);
+async fn old_node_is_sent_only_supported_requests() {
+    let fixture = Fixture::with_protocol(Protocol::FIRST, 1);
     *fixture.shared.look.lock().unwrap() = Box::new(|number, _| Some(Ok(Seen::Whoami(whoami(number)))));
     *fixture.shared.admin.lock().unwrap() = Box::new(|_, _| Some(Ok(Done::Set { version: 2 })));
     let address = fixture.addresses()[0].parse().unwrap();
     let root = fixture.credentials(&Subject::Admin("root".parse().unwrap()));
-    let observer = Observer::connect_with(&fixture.addresses(), &root, &brisk()).await.unwrap();
+    let observer = Observer::connect_with(&fixture.addresses(), &root, &test_settings()).await.unwrap();
     // Fields of later protocols are not sent, although the mock sets them.
     assert_eq!(observer.whoami(address).await.unwrap().speaks, Protocol::FIRST);
 
-    let admin = Administrator::connect_with(&fixture.addresses(), &root, &brisk()).await.unwrap();
+    let admin = Administrator::connect_with(&fixture.addresses(), &root, &test_settings()).await.unwrap();
     assert_eq!(admin.ask(address, &Admin::Pause { pause: true }).await.unwrap(), Done::Set { version: 2 });
     let error = admin.ask(address, &Admin::FinishUpgrade(Protocol::NEWEST)).await.unwrap_err();
     assert_eq!((error.code(), error.outcome()), ("refused", Outcome::Unchanged));
@@ -538,12 +543,12 @@ async fn what_an_older_node_has_no_words_for_is_not_asked_of_it_and_everything_e
 }
 
 #[tokio::test]
-async fn a_read_is_hedged_when_a_node_that_was_fast_falls_silent() {
+async fn read_is_hedged_when_fast_node_stops_responding() {
     let fixture = Fixture::of(3);
     fixture.script_all(|_| Reply::Answer(got(&["milk"])));
     // With these timeouts, only a hedge can complete the read.
     let day = Duration::from_hours(24);
-    let patient = Settings { timeout: day, attempt_max: day, quiet_max: day, ..brisk() };
+    let patient = Settings { timeout: day, attempt_max: day, quiet_max: day, ..test_settings() };
     let client =
         Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), patient).await.unwrap();
     for _ in 0..200 {

@@ -8,7 +8,7 @@ use shared::wire::rpc::{Answer, Options, Verb};
 use shared::wire::trace::{Trace, Traced};
 use tokio::time::Instant;
 
-use crate::client::{Client, call, strange};
+use crate::client::{Client, call, unexpected_response};
 use crate::error::ClientError;
 use crate::options::{GetOptions, PutOptions};
 use crate::request::call::{Call, Completed};
@@ -43,7 +43,7 @@ impl Client {
         accepted: Options,
     ) -> Result<Trace, ClientError> {
         let deadline = self.deadline(options.timeout);
-        let (map, get) = self.get_of(bucket, key, options).await?;
+        let (map, get) = self.build_get(bucket, key, options).await?;
         let token = Token::of(get.bucket, key);
         self.trace(&map, token, Traced::Get(get), accepted, deadline).await
     }
@@ -57,7 +57,7 @@ impl Client {
         options: &PutOptions,
     ) -> Result<Trace, ClientError> {
         let deadline = self.deadline(options.timeout);
-        let (map, put) = self.put_of(bucket, key, Some(value), options).await?;
+        let (map, put) = self.build_put(bucket, key, Some(value), options).await?;
         let token = Token::of(put.bucket, key);
         self.trace(&map, token, Traced::Put(put), Options::default(), deadline).await
     }
@@ -71,9 +71,9 @@ impl Client {
         deadline: Instant,
     ) -> Result<Trace, ClientError> {
         let call = Call { options, ..call(Verb::Trace(traced))? };
-        match self.ask_in_turn(map, token, &call, deadline).await? {
+        match self.ask_sequentially(map, token, &call, deadline).await? {
             Completed { answer: Answer::Traced(trace), .. } => Ok(*trace),
-            other => Err(strange(&other)),
+            other => Err(unexpected_response(&other)),
         }
     }
 }
@@ -93,23 +93,23 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_next_is_asked_only_where_the_one_before_did_nothing() {
+    async fn trace_fails_over_only_if_not_applied() {
         let fixture = Fixture::of(3);
         let owners = fixture.owners(&key("cart"));
-        let told = trace(owners[1]);
-        fixture.script(owners[1], move |_| Reply::Answer(Answer::Traced(Box::new(told.clone()))));
+        let expected = trace(owners[1]);
+        fixture.script(owners[1], move |_| Reply::Answer(Answer::Traced(Box::new(expected.clone()))));
         let client = fixture.client().await;
         let traced = client.trace_get(&default_bucket(), &key("cart"), &GetOptions::default()).await.unwrap();
         assert_eq!(traced.coordinator, NodeId(owners[1] as u64 + 1), "the first was busy");
-        let asked: Vec<usize> = fixture.heard().iter().map(|(node, _)| *node).collect();
+        let asked: Vec<usize> = fixture.received().iter().map(|(node, _)| *node).collect();
         assert_eq!(asked, owners[..2]);
 
-        fixture.script(owners[0], |_| Reply::Hang);
+        fixture.script(owners[0], |_| Reply::Disconnect);
         let write = client
             .trace_put(&default_bucket(), &key("cart"), Value::from("milk"), &PutOptions::default())
             .await
             .unwrap_err();
         assert_eq!((write.code(), write.outcome()), ("outcome-unknown", Outcome::Unknown));
-        assert_eq!(fixture.heard().len(), 3, "nobody else was asked for what may have been done");
+        assert_eq!(fixture.received().len(), 3, "nobody else was asked for what may have been done");
     }
 }

@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn a_chain_holds_from_its_beginning_and_from_anywhere() {
+    fn chain_verifies_from_any_line() {
         let lines = lines(5);
         let all = || lines.iter().map(String::as_str);
         assert_eq!(breaks(all()), []);
@@ -260,13 +260,13 @@ mod tests {
     }
 
     #[test]
-    fn whatever_was_changed_taken_out_or_put_in_is_found_once() {
+    fn detects_modified_removed_and_inserted_lines() {
         let lines = lines(5);
         let all = || lines.iter().map(String::as_str);
         let with = |line: &str| {
-            let mut damaged = lines.clone();
-            damaged[2] = line.to_owned();
-            breaks(damaged.iter().map(String::as_str))
+            let mut corrupt = lines.clone();
+            corrupt[2] = line.to_owned();
+            breaks(corrupt.iter().map(String::as_str))
         };
         assert_eq!(with(&lines[2].replace('x', "y")), [Break::OtherLineBefore { sequence: 3 }]);
         assert!(with("{}").contains(&Break::NotALine { sequence: 3 }));
@@ -281,12 +281,12 @@ mod tests {
     #[test]
     fn every_changed_byte_is_found() {
         let lines = lines(2);
-        for place in 0..lines[0].len() {
+        for offset in 0..lines[0].len() {
             let mut changed = lines[0].clone().into_bytes();
-            changed[place] ^= 1;
+            changed[offset] ^= 1;
             let mut chain = Chain::default();
             let first = chain.follow(&changed);
-            assert!(first.is_err() || chain.follow(lines[1].as_bytes()).is_err(), "byte {place}");
+            assert!(first.is_err() || chain.follow(lines[1].as_bytes()).is_err(), "byte {offset}");
         }
     }
 }

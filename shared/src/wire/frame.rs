@@ -115,24 +115,24 @@ pub fn header(kind: Kind, correlation: u64, payload_bytes: usize) -> [u8; HEADER
 /// Splits a byte stream into frames.
 #[derive(Debug)]
 pub struct FrameDecoder {
-    arrived: BytesMut,
+    buffer: BytesMut,
     payload_bytes_max: usize,
 }
 
 impl FrameDecoder {
     /// Creates a decoder with a payload size limit, which is capped at [`PAYLOAD_BYTES_MAX`].
     pub fn new(payload_bytes_max: usize) -> Self {
-        Self { arrived: BytesMut::new(), payload_bytes_max: payload_bytes_max.min(PAYLOAD_BYTES_MAX) }
+        Self { buffer: BytesMut::new(), payload_bytes_max: payload_bytes_max.min(PAYLOAD_BYTES_MAX) }
     }
 
     /// Buffers received bytes.
     pub fn push(&mut self, bytes: &[u8]) {
-        self.arrived.extend_from_slice(bytes);
+        self.buffer.extend_from_slice(bytes);
     }
 
     /// Returns the next complete frame, or `None` if more bytes are needed.
     pub fn next_frame(&mut self) -> Result<Option<Frame>, NotAFrame> {
-        let Some(length) = self.arrived.first_chunk::<4>().map(|bytes| u32::from_be_bytes(*bytes)) else {
+        let Some(length) = self.buffer.first_chunk::<4>().map(|bytes| u32::from_be_bytes(*bytes)) else {
             return Ok(None);
         };
         let length = length as usize;
@@ -143,10 +143,10 @@ impl FrameDecoder {
         if length < KIND_AND_CORRELATION_BYTES {
             return Err(NotAFrame::TooShort(length));
         }
-        if self.arrived.len() < 4 + length {
+        if self.buffer.len() < 4 + length {
             return Ok(None);
         }
-        let mut frame = self.arrived.split_to(4 + length).freeze();
+        let mut frame = self.buffer.split_to(4 + length).freeze();
         frame.advance(4);
         let kind = frame.get_u8();
         let kind = Kind::from_byte(kind).ok_or(NotAFrame::UnknownKind(kind))?;
@@ -156,7 +156,7 @@ impl FrameDecoder {
 
     /// Whether undecoded bytes remain. At the end of a stream, that means a truncated frame.
     pub fn is_inside_a_frame(&self) -> bool {
-        !self.arrived.is_empty()
+        !self.buffer.is_empty()
     }
 }
 
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn frames_are_found_however_their_bytes_arrive() {
+    fn decodes_frames_from_any_chunk_size() {
         let sent = [frame(b"one"), frame(b""), frame(&[9; 300])];
         let bytes: Vec<u8> = sent.iter().flat_map(encoded).collect();
         for step in [1, 2, 5, 13, 1000] {
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn a_length_over_the_limit_is_refused_before_the_bytes_come() {
+    fn rejects_oversized_length_before_payload_arrives() {
         let mut decoder = FrameDecoder::new(16);
         decoder.push(&u32::MAX.to_be_bytes());
         assert!(matches!(decoder.next_frame(), Err(NotAFrame::TooLong { .. })));
@@ -215,7 +215,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_bytes_make_the_decoder_panic_or_loop(bytes: Vec<u8>) {
+        fn decoder_never_panics_or_loops(bytes: Vec<u8>) {
             let mut decoder = FrameDecoder::new(64);
             decoder.push(&bytes);
             let mut frames = 0;

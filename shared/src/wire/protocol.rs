@@ -97,7 +97,7 @@ impl Protocol {
 
     /// The protocol of the message that this thread is encoding or decoding.
     pub fn spoken() -> Self {
-        SPOKEN.get()
+        CURRENT.get()
     }
 
     /// The version number.
@@ -134,33 +134,33 @@ pub struct TooOld {
 thread_local! {
     /// The protocol of the message being encoded or decoded. It is thread-local because serde passes no
     /// context to fields.
-    static SPOKEN: Cell<Protocol> = const { Cell::new(Protocol::NEWEST) };
+    static CURRENT: Cell<Protocol> = const { Cell::new(Protocol::NEWEST) };
     /// The highest protocol that the fields of the last message required, up to where encoding stopped.
     static NEEDED: Cell<Protocol> = const { Cell::new(Protocol::NEWEST) };
 }
 
 /// Restores the previous protocol on drop, even after a panic.
-struct Before(Protocol);
+struct ProtocolGuard(Protocol);
 
-impl Drop for Before {
+impl Drop for ProtocolGuard {
     fn drop(&mut self) {
-        SPOKEN.set(self.0);
+        CURRENT.set(self.0);
     }
 }
 
-fn speak(protocol: Protocol) -> Before {
-    Before(SPOKEN.replace(protocol))
+fn set_current(protocol: Protocol) -> ProtocolGuard {
+    ProtocolGuard(CURRENT.replace(protocol))
 }
 
 /// Runs `act` with `protocol` as this thread's current protocol, for use with a custom serializer or
 /// deserializer.
 pub fn speaking<R>(protocol: Protocol, act: impl FnOnce() -> R) -> R {
-    let _before = speak(protocol);
+    let _guard = set_current(protocol);
     act()
 }
 
-fn is_spoken(since: u16) -> bool {
-    SPOKEN.get().0 >= since
+fn is_supported(since: u16) -> bool {
+    CURRENT.get().0 >= since
 }
 
 /// Encodes a message in the given protocol.
@@ -184,7 +184,7 @@ pub fn encode_for<T: Serialize>(protocol: Protocol, message: &T) -> Result<Bytes
 /// # Panics
 /// As for [`encode_for`].
 pub fn encode_onto<T: Serialize>(protocol: Protocol, message: &T, bytes: &mut Vec<u8>) -> Result<(), TooOld> {
-    let _before = speak(protocol);
+    let _guard = set_current(protocol);
     NEEDED.set(Protocol::FIRST);
     postcard::to_io(message, bytes).map(drop).map_err(|error| {
         let needs = NEEDED.get();
@@ -262,7 +262,7 @@ pub fn decode_first<'bytes, T: DeserializeOwned>(
     what: &'static str,
     bytes: &'bytes [u8],
 ) -> Result<(T, &'bytes [u8]), NotAMessage> {
-    let _before = speak(protocol);
+    let _guard = set_current(protocol);
     postcard::take_from_bytes(bytes)
         .map_err(|error| NotAMessage::Malformed { what, reason: error.to_string() })
 }
@@ -270,7 +270,7 @@ pub fn decode_first<'bytes, T: DeserializeOwned>(
 /// Records that the message requires protocol `since`, and fails if the current protocol is older.
 fn need<E: serde::ser::Error>(since: u16) -> Result<(), E> {
     NEEDED.set(NEEDED.get().max(Protocol(since)));
-    if is_spoken(since) { Ok(()) } else { Err(E::custom(format_args!("needs protocol {since}"))) }
+    if is_supported(since) { Ok(()) } else { Err(E::custom(format_args!("needs protocol {since}"))) }
 }
 
 /// Marks an informational field, which is omitted for readers older than protocol `SINCE`.
@@ -280,14 +280,14 @@ pub struct InfoSince<const SINCE: u16>;
 impl<const SINCE: u16> InfoSince<SINCE> {
     /// For `#[serde(with = "...")]`.
     pub fn serialize<T: Serialize, S: Serializer>(value: &T, to: S) -> Result<S::Ok, S::Error> {
-        if is_spoken(SINCE) { value.serialize(to) } else { to.serialize_unit() }
+        if is_supported(SINCE) { value.serialize(to) } else { to.serialize_unit() }
     }
 
     /// For `#[serde(with = "...")]`.
     pub fn deserialize<'de, T: Deserialize<'de> + Default, D: Deserializer<'de>>(
         from: D,
     ) -> Result<T, D::Error> {
-        if is_spoken(SINCE) { T::deserialize(from) } else { Ok(T::default()) }
+        if is_supported(SINCE) { T::deserialize(from) } else { Ok(T::default()) }
     }
 }
 
@@ -331,7 +331,7 @@ impl Required {
     pub fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Protocol, D::Error> {
         let value: Protocol = DemandSince::<2>::deserialize(from)?;
         let newer = || D::Error::custom(format_args!("a value that needs protocol {value}"));
-        is_spoken(value.0).then_some(value).ok_or_else(newer)
+        is_supported(value.0).then_some(value).ok_or_else(newer)
     }
 }
 
@@ -348,7 +348,7 @@ impl<const SINCE: u16> MessageSince<SINCE> {
 
     /// For `#[serde(with = "...")]`.
     pub fn deserialize<'de, T: Deserialize<'de>, D: Deserializer<'de>>(from: D) -> Result<T, D::Error> {
-        if is_spoken(SINCE) {
+        if is_supported(SINCE) {
             return T::deserialize(from);
         }
         Err(D::Error::custom(format_args!("a message of protocol {SINCE}")))
@@ -369,7 +369,7 @@ mod tests {
     }
 
     #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-    enum Said {
+    enum Message {
         Notes(Vec<Note>),
         Burn(#[serde(with = "MessageSince::<2>")] u8),
     }
@@ -379,29 +379,29 @@ mod tests {
     }
 
     #[test]
-    fn an_older_reader_gets_what_it_always_got() {
-        let said = Said::Notes(vec![note(Some("till"), false), note(None, false)]);
-        let told = encode_for(Protocol::FIRST, &said).unwrap();
-        assert_eq!(told, super::super::encode(&(0_u8, vec!["buy milk"; 2])));
-        let read = decode_from(Protocol::FIRST, "notes", &told);
-        assert_eq!(read, Ok(Said::Notes(vec![note(None, false); 2])));
-        let told = encode_for(Protocol::NEWEST, &said).unwrap();
-        assert_eq!(decode_from(Protocol::NEWEST, "notes", &told), Ok(said));
+    fn info_fields_are_omitted_for_older_readers() {
+        let message = Message::Notes(vec![note(Some("till"), false), note(None, false)]);
+        let encoded = encode_for(Protocol::FIRST, &message).unwrap();
+        assert_eq!(encoded, super::super::encode(&(0_u8, vec!["buy milk"; 2])));
+        let read = decode_from(Protocol::FIRST, "notes", &encoded);
+        assert_eq!(read, Ok(Message::Notes(vec![note(None, false); 2])));
+        let encoded = encode_for(Protocol::NEWEST, &message).unwrap();
+        assert_eq!(decode_from(Protocol::NEWEST, "notes", &encoded), Ok(message));
     }
 
     #[test]
-    fn what_an_older_reader_would_get_wrong_is_not_said_to_it() {
-        for said in [Said::Notes(vec![note(None, true)]), Said::Burn(1)] {
-            let refused = encode_for(Protocol::FIRST, &said).unwrap_err();
+    fn required_features_fail_to_encode_for_older_readers() {
+        for message in [Message::Notes(vec![note(None, true)]), Message::Burn(1)] {
+            let refused = encode_for(Protocol::FIRST, &message).unwrap_err();
             assert_eq!(refused, TooOld { needs: Protocol(2), spoken: Protocol::FIRST });
         }
         // A failure does not affect the next message.
         assert_eq!(encode_for(Protocol::FIRST, &7_u8).unwrap(), [7][..]);
-        assert!(decode_from::<Said>(Protocol::FIRST, "notes", &[1, 1]).is_err());
+        assert!(decode_from::<Message>(Protocol::FIRST, "notes", &[1, 1]).is_err());
     }
 
     #[test]
-    fn what_is_stored_keeps_its_bytes_until_it_says_something_new() {
+    fn stored_encoding_is_stable_until_a_new_field_is_used() {
         let (protocol, bytes) = encode_oldest(&note(None, false));
         assert_eq!((protocol, bytes.as_ref()), (Protocol::FIRST, &b"\x08buy milk"[..]));
         let (protocol, bytes) = encode_oldest(&note(None, true));
@@ -410,7 +410,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_is_told_of_a_protocol_that_he_does_not_speak() {
+    fn required_protocol_is_enforced() {
         #[derive(Debug, PartialEq, Serialize, Deserialize)]
         struct State(#[serde(with = "Required")] Protocol);
         let next = State(Protocol(Protocol::NEWEST.0 + 1));
@@ -423,7 +423,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_writes_json_writes_every_field() {
+    fn default_encoding_includes_every_field() {
         // Serializers that are unaware of protocols get the newest format.
         assert_eq!(super::super::encode(&note(Some("till"), true)).len(), 9 + 6 + 1);
     }

@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_is_read_back_from_its_bytes_and_its_samples_from_theirs() {
+    fn page_and_samples_round_trip() {
         let page = page();
         let read: Page = crate::wire::decode("page", &crate::wire::encode(&page)).unwrap();
         assert_eq!(read, page);
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sample_that_is_cut_off_or_goes_on_is_refused() {
+    fn rejects_truncated_sample_or_trailing_bytes() {
         let page = page();
         let whole = &page.samples[0];
         for length in 0..whole.body.len() {

@@ -9,10 +9,12 @@ use shared::wire::vitals::LastWords;
 
 use super::facts::{Facts, NodeFacts};
 use super::viewpoint::Viewpoint;
-use super::{Check, Diagnosis, Finding, Severity, Step, certificates, count, few, quorums, remedy, time};
+use super::{
+    Check, Diagnosis, Finding, Severity, Step, abbreviate, certificates, count, quorums, remedy, time,
+};
 use crate::acquaintances::LastSeen;
 
-pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
+pub(super) fn run_checks(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let members = facts.nodes.iter().filter(|node| node.status != Status::Lost);
     let mut silent: Vec<_> = members.filter_map(|node| Some((node, node.told.as_ref().err()?))).collect();
     if facts.told().next().is_none() {
@@ -22,7 +24,7 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
         if silent.len() > 1 { quorums::regained(facts) } else { std::collections::BTreeMap::new() };
     silent.sort_by_key(|(node, _)| Reverse(regained.get(&node.node)));
     for (node, why) in silent {
-        let mut finding = silence(facts, node).of(&node.name);
+        let mut finding = unresponsive_node(facts, node).of(&node.name);
         finding.evidence.insert(0, why.clone());
         let gain = |partitions: &u64| {
             format!("bringing this node back restores quorum for {}", count(*partitions, "partition"))
@@ -61,7 +63,7 @@ pub(super) fn all_down(viewpoint: &Viewpoint, now_ms: u64, members: &[LastSeen])
         let seen = at_ms.map_or_else(String::new, |at_ms| {
             format!(", last seen at {}", viewpoint.clock_time(at_ms, now_ms))
         });
-        finding = finding.shown_by(format!("{name} at {address}{seen}"));
+        finding = finding.with_evidence(format!("{name} at {address}{seen}"));
         finding
             .steps
             .extend(host.as_ref().zip(start.as_ref()).map(|(host, start)| Step::at(viewpoint, host, start)));
@@ -69,7 +71,7 @@ pub(super) fn all_down(viewpoint: &Viewpoint, now_ms: u64, members: &[LastSeen])
     finding
 }
 
-fn silence(facts: &Facts, node: &NodeFacts) -> Diagnosis {
+fn unresponsive_node(facts: &Facts, node: &NodeFacts) -> Diagnosis {
     let (name, known) = (&node.name, &node.background);
     let (up, down) = (facts.seen_by(node.node, Liveness::Up), facts.seen_by(node.node, Liveness::Down));
     let expired = facts.certificate_of(name).filter(|certificate| certificate.is_expired(facts.now_ms));
@@ -84,7 +86,7 @@ fn silence(facts: &Facts, node: &NodeFacts) -> Diagnosis {
             what,
             command("status --from all".to_owned()),
         )
-        .shown_by(format!("reported up by {}", few(&up)))
+        .with_evidence(format!("reported up by {}", abbreviate(&up)))
         .advise("check its address, and routes and firewalls from this host");
     }
     let since = known.heard_ms.map_or_else(String::new, |heard_ms| {
@@ -101,23 +103,23 @@ fn silence(facts: &Facts, node: &NodeFacts) -> Diagnosis {
     let mut finding = Diagnosis::new(severity, Check::Down, what, command(format!("node show {name}")))
         .since(known.heard_ms);
     if !down.is_empty() {
-        finding = finding.shown_by(format!("reported down by {}", few(&down)));
+        finding = finding.with_evidence(format!("reported down by {}", abbreviate(&down)));
     }
     let hints: u64 = facts
         .told()
-        .flat_map(|(_, told)| &told.peers)
+        .flat_map(|(_, report)| &report.peers)
         .filter(|peer| peer.node == node.node)
         .map(|peer| peer.hints)
         .sum();
     if hints > 0 {
-        finding = finding.shown_by(format!("other nodes hold {} for it", count(hints, "hint")));
+        finding = finding.with_evidence(format!("other nodes hold {} for it", count(hints, "hint")));
     }
     if let Some(LastWords::Failed(reason)) = last_words {
-        finding = finding.shown_by(format!("last error: {reason}"));
+        finding = finding.with_evidence(format!("last error: {reason}"));
     }
     if let Some(machine) = known.machine.as_ref().filter(|machine| machine.is_disk_full) {
         finding = finding
-            .shown_by(format!("the disk of {} was full when the node was last seen", machine.data_dir));
+            .with_evidence(format!("the disk of {} was full when the node was last seen", machine.data_dir));
     }
     if expired.is_some() || !up.is_empty() {
         return finding;
@@ -130,5 +132,5 @@ fn silence(facts: &Facts, node: &NodeFacts) -> Diagnosis {
             "it may have crashed, hung or lost its network: restart it; if its disk is lost, use `node replace`"
         }
     };
-    finding.advise(advice).at_machine(facts, node, remedy::revive)
+    finding.advise(advice).with_host_command(facts, node, remedy::revive)
 }

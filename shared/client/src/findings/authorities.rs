@@ -1,7 +1,7 @@
 //! Findings about CA expiry and CA rotation.
 
 use super::facts::{AuthorityFacts, CertificateFacts, Facts};
-use super::{Check, Diagnosis, Severity, date, few, time};
+use super::{Check, Diagnosis, Severity, abbreviate, date, time};
 use crate::shell::quoted;
 
 /// The factor by which the expiry thresholds of a CA exceed those of a certificate. Every certificate must be
@@ -13,17 +13,17 @@ pub fn newest<T>(all: &[T], since: impl Fn(&T) -> u64) -> Option<&T> {
     all.iter().rev().max_by_key(|authority| since(authority))
 }
 
-pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
+pub(super) fn run_checks(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let Some(newest) = newest(&facts.authorities, |authority| authority.since_ms) else { return };
-    findings.extend(ending(facts, newest));
+    findings.extend(expiry(facts, newest));
     let is_other = |authority: &&AuthorityFacts| authority.name != newest.name;
     let before: Vec<&AuthorityFacts> = facts.authorities.iter().filter(is_other).collect();
     if !before.is_empty() {
-        findings.push(replacement(facts, &before));
+        findings.push(rotation(facts, &before));
     }
 }
 
-fn ending(facts: &Facts, authority: &AuthorityFacts) -> Option<Diagnosis> {
+fn expiry(facts: &Facts, authority: &AuthorityFacts) -> Option<Diagnosis> {
     let left_ms = authority.until_ms.saturating_sub(facts.now_ms);
     let is_within = |threshold_ms: u64| left_ms < threshold_ms.saturating_mul(EARLIER);
     let severity = match &facts.thresholds {
@@ -35,13 +35,16 @@ fn ending(facts: &Facts, authority: &AuthorityFacts) -> Option<Diagnosis> {
     let file = quoted(&authority.file.to_string_lossy());
     let command = format!("cert init --successor-of {file} --dir successor");
     let finding = Diagnosis::new(severity, Check::AuthorityEnds, format!("the cluster CA {when}"), command)
-        .shown_by(format!("valid until {}; all its certificates expire with it", date(authority.until_ms)))
+        .with_evidence(format!(
+            "valid until {}; all its certificates expire with it",
+            date(authority.until_ms)
+        ))
         .advise("create a new CA and reissue every certificate: see dynamo-authority(7)");
     Some(finding)
 }
 
 /// Reports the progress of a CA rotation: which certificates still depend on an older CA.
-fn replacement(facts: &Facts, before: &[&AuthorityFacts]) -> Diagnosis {
+fn rotation(facts: &Facts, before: &[&AuthorityFacts]) -> Diagnosis {
     let is_behind = |certificate: &&CertificateFacts| {
         before.iter().any(|authority| certificate.authority.as_ref() == Some(&authority.name))
     };
@@ -54,8 +57,9 @@ fn replacement(facts: &Facts, before: &[&AuthorityFacts]) -> Diagnosis {
         members.filter(|node| is_unseen(&node.name)).map(|node| node.name.to_string()).collect();
     let mut finding = if let Some(first) = behind.first() {
         let whose: Vec<&String> = behind.iter().map(|certificate| &certificate.whose).collect();
-        let what = format!("CA rotation in progress: the old CA issued the certificate of {}", few(&whose));
-        let command = super::certificates::renewal_by(facts, first, "successor");
+        let what =
+            format!("CA rotation in progress: the old CA issued the certificate of {}", abbreviate(&whose));
+        let command = super::certificates::renewal_with_ca(facts, first, "successor");
         Diagnosis::new(Severity::Note, Check::AuthorityChange, what, command)
             .advise("reissue these certificates with the new CA and install them")
     } else if unseen.is_empty() {
@@ -64,15 +68,15 @@ fn replacement(facts: &Facts, before: &[&AuthorityFacts]) -> Diagnosis {
             "once all other clients have new certificates, retire the old CA and copy ca.pem to every node and profile",
         )
     } else {
-        let what = format!("CA rotation in progress: the certificate of {} is unknown", few(&unseen));
+        let what = format!("CA rotation in progress: the certificate of {} is unknown", abbreviate(&unseen));
         Diagnosis::new(Severity::Note, Check::AuthorityChange, what, "status --from all")
             .advise("bring the missing nodes back and give them certificates from the new CA")
     };
     let of_all = facts.certificates.len();
-    finding =
-        finding.shown_by(format!("{} of {of_all} certificates are from the new CA", of_all - behind.len()));
+    finding = finding
+        .with_evidence(format!("{} of {of_all} certificates are from the new CA", of_all - behind.len()));
     before.iter().fold(finding, |finding, authority| {
-        finding.shown_by(format!("{} is valid until {}", authority.name, date(authority.until_ms)))
+        finding.with_evidence(format!("{} is valid until {}", authority.name, date(authority.until_ms)))
     })
 }
 
@@ -100,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn the_end_of_the_authority_is_told_earlier_than_that_of_a_certificate() {
+    fn ca_expiry_warns_earlier_than_certificate_expiry() {
         let mut facts = facts();
         facts.authorities = vec![authority("old", 1, 91)];
         assert!(none(&facts, "authority-ends"));
@@ -118,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn a_replacement_is_told_with_who_holds_it_up_until_the_old_one_can_go() {
+    fn ca_rotation_lists_remaining_certificates() {
         let mut facts = facts();
         facts.authorities = vec![authority("new", 2, 3650), authority("old", 1, 300)];
         facts.certificates =

@@ -9,7 +9,7 @@ use super::{Check, Details, Diagnosis, Facts, NodeFacts, Severity, count, reache
 /// The open file limit of the packaged unit.
 const DESCRIPTORS_ADVISED: u64 = 65_536;
 
-pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
+pub(super) fn run_checks(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
     findings
         .extend(details.nodes.iter().filter_map(|(node, report)| descriptors(facts, details, node, report)));
     for (node, report) in &details.clients {
@@ -45,9 +45,9 @@ fn descriptors(
     let what = format!("{name} {state} out of file descriptors ({open} of {limit}){holder}");
     let raised = limit.saturating_mul(2).max(DESCRIPTORS_ADVISED);
     let finding = Diagnosis::new(severity, Check::Descriptors, what, format!("node show {name}"))
-        .shown_by("without a free descriptor it accepts no connections, and its store fails")
+        .with_evidence("without a free descriptor it accepts no connections, and its store fails")
         .advise("raise the limit now with this command, and permanently with LimitNOFILE in its unit")
-        .at_machine(facts, node, |machine| {
+        .with_host_command(facts, node, |machine| {
             Some(format!("sudo prlimit --pid {} --nofile={raised}", machine.pid))
         });
     Some(finding.of(name))
@@ -90,7 +90,7 @@ fn connections(
     Some(
         Diagnosis::new(severity, Check::Connections, what, command)
             .of(name)
-            .shown_by(format!("the limit is {limit}"))
+            .with_evidence(format!("the limit is {limit}"))
             .advise(advice),
     )
 }
@@ -113,6 +113,6 @@ fn quota(details: &Details<'_>, bucket: &BucketUsage) -> Option<Diagnosis> {
         (Severity::Warning, format!("bucket {name} is near its quota ({figures})"))
     };
     let finding = Diagnosis::new(severity, Check::Quota, what, format!("bucket largest {name}"))
-        .shown_by(format!("it holds {} in {}", size(usage.bytes), count(usage.keys, "key")));
+        .with_evidence(format!("it holds {} in {}", size(usage.bytes), count(usage.keys, "key")));
     Some(finding.advise("remove keys with `delete --prefix`, or raise the quota with `bucket set`"))
 }

@@ -66,8 +66,8 @@ pub(super) fn ordered(mut findings: Vec<Diagnosis>) -> Vec<Diagnosis> {
     let causes: Vec<Option<usize>> =
         findings.iter().map(|symptom| findings.iter().position(|cause| explains(cause, symptom))).collect();
     let mut groups: Vec<Vec<(usize, Diagnosis)>> = vec![Vec::new(); findings.len()];
-    for (place, finding) in findings.into_iter().enumerate() {
-        let chain = std::iter::successors(Some(place), |place| *causes.get(*place)?).take(causes.len());
+    for (index, finding) in findings.into_iter().enumerate() {
+        let chain = std::iter::successors(Some(index), |index| *causes.get(*index)?).take(causes.len());
         if let Some((depth, root)) = chain.enumerate().last()
             && let Some(group) = groups.get_mut(root)
         {
@@ -86,7 +86,7 @@ pub(super) fn ordered(mut findings: Vec<Diagnosis>) -> Vec<Diagnosis> {
 mod tests {
     use shared::wire::operation::Operation;
 
-    use super::super::sample::{NOON_MS, dies, facts, name, operation, told};
+    use super::super::sample::{NOON_MS, facts, kill_node, name, operation, report_mut};
     use super::super::{CertificateFacts, Facts, findings};
 
     fn outline(facts: &Facts) -> Vec<String> {
@@ -100,16 +100,16 @@ mod tests {
     fn a_dead_node_during_a_join_is_one_cause() {
         let mut facts = facts();
         facts.operation = Some(Operation { stalled: Some("node-3 is down; start it".into()), ..operation() });
-        dies(&mut facts, 3);
+        kill_node(&mut facts, 3);
         assert_eq!(outline(&facts), ["down", "  short-quorum", "  stalled"]);
     }
 
     #[test]
     fn a_full_disk_and_an_expired_certificate_are_two_causes() {
         let mut facts = facts();
-        told(&mut facts, 2).store.refuses_writes = Some("the disk is full".into());
-        told(&mut facts, 2).store.disk_free_bytes = 1;
-        dies(&mut facts, 4);
+        report_mut(&mut facts, 2).store.refuses_writes = Some("the disk is full".into());
+        report_mut(&mut facts, 2).store.disk_free_bytes = 1;
+        kill_node(&mut facts, 4);
         let (node, file, until_ms) = (Some(name(4)), "".into(), Some(NOON_MS - 1));
         facts.certificates.push(CertificateFacts {
             whose: "node-4".into(),
@@ -124,10 +124,10 @@ mod tests {
     }
 
     #[test]
-    fn of_several_dead_nodes_the_one_comes_first_that_gives_back_most() {
+    fn dead_node_that_restores_most_quorums_comes_first() {
         let mut facts = facts();
         facts.ring.truncate(3);
-        [1, 3, 4].into_iter().for_each(|number| dies(&mut facts, number));
+        [1, 3, 4].into_iter().for_each(|number| kill_node(&mut facts, number));
         assert_eq!(outline(&facts), ["down", "  no-quorum", "down", "down"]);
         assert_eq!(findings(&facts)[0].node.as_deref(), Some("node-3"));
     }

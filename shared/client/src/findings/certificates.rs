@@ -4,7 +4,7 @@ use super::facts::{CertificateFacts, Facts, NodeFacts};
 use super::{Check, Diagnosis, Risk, Severity, Step, date, remedy, time};
 use crate::shell::quoted;
 
-pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
+pub(super) fn run_checks(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let thresholds = &facts.thresholds;
     let is_given_up = |certificate: &CertificateFacts| {
         let whose = facts.nodes.iter().find(|node| certificate.node.as_ref() == Some(&node.name));
@@ -38,11 +38,11 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
         );
         let finding = Diagnosis::new(severity, Check::CertificateEnds, what, renewal(facts, certificate))
             .since(certificate.is_expired(facts.now_ms).then(|| certificate.until_ms.unwrap_or(facts.now_ms)))
-            .shown_by(shown)
+            .with_evidence(shown)
             .advise(advice)
-            .mends(Risk::Reversible("none: the old certificate and key are kept beside the new ones"));
+            .with_fix(Risk::Reversible("none: the old certificate and key are kept beside the new ones"));
         let mut finding = match owner(facts, certificate) {
-            Some(node) => installed(facts, node, certificate, finding.of(&node.name)),
+            Some(node) => with_install_steps(facts, node, certificate, finding.of(&node.name)),
             None => finding,
         };
         if facts.viewpoint.authority_dir.is_none() {
@@ -57,7 +57,7 @@ fn owner<'a>(facts: &'a Facts, certificate: &CertificateFacts) -> Option<&'a Nod
 }
 
 /// Adds the steps that copy the new certificate and key to the node and reload them.
-fn installed(
+fn with_install_steps(
     facts: &Facts,
     node: &NodeFacts,
     certificate: &CertificateFacts,
@@ -84,17 +84,17 @@ fn installed(
             ));
         }
     }
-    finding.at_machine(facts, node, |machine| remedy::reload(machine, node.told.is_ok()))
+    finding.with_host_command(facts, node, |machine| remedy::reload(machine, node.told.is_ok()))
 }
 
 /// The command that renews a certificate.
 pub(super) fn renewal(facts: &Facts, certificate: &CertificateFacts) -> String {
-    renewal_by(facts, certificate, &facts.viewpoint.authority_word())
+    renewal_with_ca(facts, certificate, &facts.viewpoint.authority_word())
 }
 
 /// The command that renews a certificate with the CA in `dir`. Without a local copy, it issues a new
 /// certificate for the same node id.
-pub(super) fn renewal_by(facts: &Facts, certificate: &CertificateFacts, dir: &str) -> String {
+pub(super) fn renewal_with_ca(facts: &Facts, certificate: &CertificateFacts, dir: &str) -> String {
     match owner(facts, certificate).filter(|_| certificate.file.as_os_str().is_empty()) {
         Some(NodeFacts { name, node, .. }) => {
             format!("cert issue --dir {dir} --role node --name {name} --node-id {node} --out {name}")
@@ -113,7 +113,7 @@ mod tests {
     const DAY_MS: u64 = 86_400_000;
 
     #[test]
-    fn a_certificate_is_said_a_month_before_its_end_and_urgent_in_the_last_days() {
+    fn certificate_expiry_warns_then_becomes_critical() {
         let mut facts = facts();
         let until = |days: u64| CertificateFacts {
             whose: "node-1".into(),

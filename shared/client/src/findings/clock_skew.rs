@@ -26,7 +26,7 @@ impl Offset {
 }
 
 /// Reports the nodes whose clock is certainly too far from the median, unless `findings` has their clock already.
-pub(super) fn look(facts: &Facts, offsets: &[(&NodeFacts, Offset)], findings: &mut Vec<Diagnosis>) {
+pub(super) fn run_checks(facts: &Facts, offsets: &[(&NodeFacts, Offset)], findings: &mut Vec<Diagnosis>) {
     let median = |bound: fn(&Offset) -> i64| {
         let mut bounds: Vec<i64> = offsets.iter().map(|(_, offset)| bound(offset)).collect();
         bounds.sort_unstable();
@@ -54,7 +54,7 @@ pub(super) fn look(facts: &Facts, offsets: &[(&NodeFacts, Offset)], findings: &m
         findings.push(
             Diagnosis::new(Severity::Warning, Check::Clock, what, "doctor --only clock")
                 .of(name)
-                .shown_by(format!(
+                .with_evidence(format!(
                     "bucket {} is last-writer-wins, so the threshold is {limit_ms} ms",
                     bucket.name
                 ))
@@ -76,7 +76,7 @@ mod tests {
             Offset::measured(NOON_MS - there, NOON_MS.saturating_add_signed(offset), NOON_MS + back).unwrap()
         });
         let mut findings = Vec::new();
-        look(&facts, &facts.nodes.iter().zip(offsets).collect::<Vec<_>>(), &mut findings);
+        run_checks(&facts, &facts.nodes.iter().zip(offsets).collect::<Vec<_>>(), &mut findings);
         findings.into_iter().map(|finding| finding.what).collect()
     }
 

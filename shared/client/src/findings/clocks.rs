@@ -8,7 +8,7 @@ use super::{Check, Diagnosis, Facts, Severity, time};
 
 /// The average age of the newest sample's timestamp: it marks the start of a second that ended within the
 /// last second.
-const SEEN_AGO_MS: i64 = 1_500;
+const SAMPLE_AGE_MS: i64 = 1_500;
 
 pub(super) const ADVICE: &str = "synchronize its clock with NTP: clocks decide when values expire, and which write wins \
     if two are concurrent or their quorums do not overlap";
@@ -36,7 +36,7 @@ impl WrongClock {
 /// Estimates a node's offset from the local clock, using its newest sample. Accurate to about two seconds.
 pub fn ahead_ms(newest: &Sample, now_ms: u64) -> Option<i64> {
     let now = i64::try_from(now_ms).ok()?;
-    Some(i64::try_from(newest.wall_ms).ok()?.checked_add(SEEN_AGO_MS)?.saturating_sub(now))
+    Some(i64::try_from(newest.wall_ms).ok()?.checked_add(SAMPLE_AGE_MS)?.saturating_sub(now))
 }
 
 /// Returns the clocks that differ from the median by more than `difference_ms`. The offsets in `ahead` must
@@ -52,8 +52,8 @@ pub fn wrong(ahead: &[(Name, i64)], difference_ms: u64) -> Vec<WrongClock> {
     wrong.map(|(node, ahead_ms)| WrongClock { node: node.clone(), ahead_ms: *ahead_ms, middle_ms }).collect()
 }
 
-pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
-    let ahead = facts.told().filter_map(|(node, told)| Some((node.name.clone(), told.recent.ahead_ms?)));
+pub(super) fn run_checks(facts: &Facts, findings: &mut Vec<Diagnosis>) {
+    let ahead = facts.told().filter_map(|(node, report)| Some((node.name.clone(), report.recent.ahead_ms?)));
     let ahead: Vec<(Name, i64)> = ahead.collect();
     let limit_ms = facts.thresholds.clock_difference_ms;
     if let [(_, ahead_ms), _, ..] = ahead.as_slice()
@@ -65,14 +65,14 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
         let what = format!("this machine's clock is about {} {way}", time(ahead_ms.unsigned_abs()));
         findings.push(
             Diagnosis::new(Severity::Note, Check::OwnClock, what, "doctor --only own-clock")
-                .shown_by("the clocks of all members agree"),
+                .with_evidence("the clocks of all members agree"),
         );
     }
     findings.extend(wrong(&ahead, facts.thresholds.clock_difference_ms).into_iter().map(|clock| {
         let WrongClock { node, ahead_ms, middle_ms } = &clock;
         Diagnosis::new(Severity::Warning, Check::Clock, clock.what(), "doctor --only clock")
             .of(node)
-            .shown_by(format!(
+            .with_evidence(format!(
                 "its offset from this host is {ahead_ms} ms; the cluster median is {middle_ms} ms"
             ))
             .advise(ADVICE)
@@ -81,13 +81,13 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
 
 #[cfg(test)]
 mod tests {
-    use super::super::sample::{facts, only, told};
+    use super::super::sample::{facts, only, report_mut};
 
     #[test]
-    fn a_clock_that_differs_is_told_from_those_that_agree() {
+    fn reports_clock_that_differs_from_the_median() {
         let mut facts = facts();
         for (number, ahead_ms) in [(1, 60_300), (2, 61_000), (3, 60_900), (4, 90_000)] {
-            told(&mut facts, number).recent.ahead_ms = Some(ahead_ms);
+            report_mut(&mut facts, number).recent.ahead_ms = Some(ahead_ms);
         }
         let clock = only(&facts, "clock");
         assert_eq!(clock.what, "the clock of node-4 is about 29s ahead of the others");

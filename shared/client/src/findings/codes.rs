@@ -340,7 +340,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_told_apart_and_explained_in_whole_sentences() {
+    fn codes_are_unique_and_documented() {
         let names: BTreeSet<&str> = Check::ALL.iter().map(|code| code.as_str()).collect();
         assert_eq!(names.len(), Check::ALL.len());
         for code in Check::ALL {

@@ -130,8 +130,8 @@ impl Diagnosis {
         })
     }
 
-    pub(super) fn shown_by_all(self, evidence: impl IntoIterator<Item = String>) -> Self {
-        evidence.into_iter().fold(self, Self::shown_by)
+    pub(super) fn with_all_evidence(self, evidence: impl IntoIterator<Item = String>) -> Self {
+        evidence.into_iter().fold(self, Self::with_evidence)
     }
 
     pub(super) fn since(self, since_ms: Option<u64>) -> Self {
@@ -139,13 +139,13 @@ impl Diagnosis {
     }
 
     /// Adds the finding's command as a step that fixes it.
-    pub(super) fn mends(mut self, risk: Risk) -> Self {
+    pub(super) fn with_fix(mut self, risk: Risk) -> Self {
         self.steps.push(Step::Ctl(self.command.clone()));
         Self { risk: Some(risk), ..self }
     }
 
     /// Adds a shell command to run on the node's host, if the host is known.
-    pub(super) fn at_machine(
+    pub(super) fn with_host_command(
         mut self,
         facts: &Facts,
         node: &NodeFacts,
@@ -163,7 +163,7 @@ impl Diagnosis {
         self
     }
 
-    pub(super) fn shown_by(mut self, evidence: impl Into<String>) -> Self {
+    pub(super) fn with_evidence(mut self, evidence: impl Into<String>) -> Self {
         self.evidence.push(printable(&evidence.into()));
         self
     }

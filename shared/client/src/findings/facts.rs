@@ -149,7 +149,7 @@ impl SelfReport {
     }
 
     /// Whether an episode of this kind ended recently enough to still affect the measurements.
-    pub(super) fn has_just_had(&self, kind: EpisodeKind, now_ms: u64) -> bool {
+    pub(super) fn ended_recently(&self, kind: EpisodeKind, now_ms: u64) -> bool {
         let shown_ms = (u64::from(super::evidence::PRESENT_SECONDS) + 3) * 1000;
         let ends =
             self.episodes().filter(|episode| episode.kind == kind).filter_map(|episode| episode.until_ms);
@@ -218,11 +218,11 @@ impl DiskTrend {
             DISK_PARTS => less(free_at(part), after.free_bytes),
             next => less(free_at(part), free_at(next)),
         };
-        let calmest = (0..DISK_PARTS).map(lost_in).min()?;
+        let least_growth = (0..DISK_PARTS).map(lost_in).min()?;
         Some(Self {
             over_ms,
             lost_bytes: less(before.free_bytes, after.free_bytes),
-            steady_bytes: calmest.saturating_mul(DISK_PARTS),
+            steady_bytes: least_growth.saturating_mul(DISK_PARTS),
             own_bytes: less(after.used_bytes, before.used_bytes),
         })
     }
@@ -281,16 +281,16 @@ impl Facts {
 
     /// The responding members, with their reports.
     pub fn told(&self) -> impl Iterator<Item = (&NodeFacts, &SelfReport)> {
-        self.nodes.iter().filter_map(|node| node.told.as_deref().ok().map(|told| (node, told)))
+        self.nodes.iter().filter_map(|node| node.told.as_deref().ok().map(|report| (node, report)))
     }
 
     /// A node's availability for reads and writes.
     pub fn presence(&self, node: NodeId) -> Presence {
         let known = self.nodes.iter().find(|known| known.node == node);
         match known.and_then(|known| known.told.as_deref().ok()) {
-            Some(told) if told.state_version.is_none() => Presence::Down,
+            Some(report) if report.state_version.is_none() => Presence::Down,
             Some(_) if is_cut_off(self.views_of(node)) => Presence::Down,
-            Some(told) if told.store.refuses_writes.is_some() => Presence::Full,
+            Some(report) if report.store.refuses_writes.is_some() => Presence::Full,
             Some(_) => Presence::Up,
             // A node that its peers can reach still serves as a replica, even if the observer cannot reach
             // it.
@@ -305,8 +305,8 @@ impl Facts {
         let is_any_revoked = self.certificates.iter().any(|certificate| certificate.revoked.is_some());
         let witnesses = self
             .told()
-            .filter(move |(witness, _)| !is_any_revoked || self.revocation_of(&witness.name).is_none());
-        let peers = witnesses.flat_map(|(_, told)| &told.peers);
+            .filter(move |(reporter, _)| !is_any_revoked || self.revocation_of(&reporter.name).is_none());
+        let peers = witnesses.flat_map(|(_, report)| &report.peers);
         peers.filter(move |peer| peer.node == node).map(|peer| peer.liveness)
     }
 
@@ -332,7 +332,7 @@ impl Facts {
 
     /// The replicas that lost data and have not been rebuilt yet.
     pub fn lacking(&self) -> impl Iterator<Item = (NodeId, PartitionId)> {
-        self.told().flat_map(|(node, told)| told.lacking.iter().map(|&partition| (node.node, partition)))
+        self.told().flat_map(|(node, report)| report.lacking.iter().map(|&partition| (node.node, partition)))
     }
 
     /// The cluster's default quorum requirements.
@@ -379,15 +379,15 @@ impl Facts {
 
     /// The names of the members that report this liveness for `node`.
     pub fn seen_by(&self, node: NodeId, liveness: Liveness) -> Vec<&Name> {
-        self.witnesses(node, liveness).map(|witness| &witness.name).collect()
+        self.witnesses(node, liveness).map(|reporter| &reporter.name).collect()
     }
 
     /// The members that report this liveness for `node`.
     pub fn witnesses(&self, node: NodeId, liveness: Liveness) -> impl Iterator<Item = &NodeFacts> {
-        let sees = move |told: &SelfReport| {
-            told.peers.iter().any(|peer| peer.node == node && peer.liveness == liveness)
+        let sees = move |report: &SelfReport| {
+            report.peers.iter().any(|peer| peer.node == node && peer.liveness == liveness)
         };
-        self.told().filter(move |(_, told)| sees(told)).map(|(witness, _)| witness)
+        self.told().filter(move |(_, report)| sees(report)).map(|(reporter, _)| reporter)
     }
 }
 

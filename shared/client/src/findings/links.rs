@@ -6,45 +6,47 @@ use shared::id::NodeId;
 use shared::wire::look::Liveness;
 
 use super::facts::{Facts, NodeFacts};
-use super::{Check, Details, Diagnosis, Severity, certificates, date, few};
+use super::{Check, Details, Diagnosis, Severity, abbreviate, certificates, date};
 
 /// More broken links than this are reported as a single network partition.
 const PAIRS_MAX: usize = 3;
 
 /// If one direction outlasted the other by this much, it was not blocked itself: it ended when the connection
 /// closed.
-const LATER_MS: u64 = 1_500;
+const ONE_WAY_LAG_MS: u64 = 1_500;
 
 const ADVICE: &str = "check firewalls and routes between the nodes (UDP, from and to their listen ports)";
 
-pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
+pub(super) fn run_checks(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
     let (alone, others): (Vec<&NodeFacts>, Vec<_>) =
         facts.told().map(|(node, _)| node).partition(|node| facts.is_shut_out(node));
     // An isolated node sees all its peers as down. Report that node once, instead of each link.
-    findings.extend(alone.iter().map(|node| shut_out(facts, node)));
+    findings.extend(alone.iter().map(|node| isolated_node(facts, node)));
     let misses: BTreeSet<(NodeId, NodeId)> = facts
         .told()
-        .flat_map(|(node, told)| {
-            told.peers
+        .flat_map(|(node, report)| {
+            report
+                .peers
                 .iter()
                 .filter(|peer| peer.liveness == Liveness::Down)
                 .map(|peer| (node.node, peer.node))
         })
         .collect();
-    let pairs = others.iter().flat_map(|&deaf| others.iter().map(move |&unheard| (deaf, unheard)));
+    let pairs = others.iter().flat_map(|&receiver| others.iter().map(move |&sender| (receiver, sender)));
     let mut zones = BTreeSet::new();
     let cuts: Vec<Diagnosis> = pairs
-        .filter(|(deaf, unheard)| misses.contains(&(deaf.node, unheard.node)))
-        .map(|(deaf, unheard)| (deaf, unheard, misses.contains(&(unheard.node, deaf.node))))
-        .filter(|&(deaf, unheard, is_mutual)| {
-            !is_mutual || (heard_ms(deaf, unheard), &deaf.name) < (heard_ms(unheard, deaf), &unheard.name)
+        .filter(|(receiver, sender)| misses.contains(&(receiver.node, sender.node)))
+        .map(|(receiver, sender)| (receiver, sender, misses.contains(&(sender.node, receiver.node))))
+        .filter(|&(receiver, sender, is_mutual)| {
+            !is_mutual
+                || (heard_ms(receiver, sender), &receiver.name) < (heard_ms(sender, receiver), &sender.name)
         })
-        .map(|(deaf, unheard, is_mutual)| {
+        .map(|(receiver, sender, is_mutual)| {
             let mut ends =
-                [deaf, unheard].map(|end| details.topology.zone_of(end.node).map(|zone| &zone.name));
+                [receiver, sender].map(|end| details.topology.zone_of(end.node).map(|zone| &zone.name));
             ends.sort_unstable();
             zones.insert(ends);
-            cut(facts, details, deaf, unheard, is_mutual)
+            cut(facts, details, receiver, sender, is_mutual)
         })
         .collect();
     if cuts.len() <= PAIRS_MAX {
@@ -59,28 +61,28 @@ pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diag
     findings.push(
         cuts.into_iter()
             .take(PAIRS_MAX)
-            .fold(split, |split, cut| split.since(cut.since_ms).shown_by(cut.what)),
+            .fold(split, |split, cut| split.since(cut.since_ms).with_evidence(cut.what)),
     );
 }
 
-fn heard_ms(witness: &NodeFacts, of: &NodeFacts) -> Option<u64> {
-    Some(witness.told.as_ref().ok()?.absentee(of.node)?.heard_ms)
+fn heard_ms(reporter: &NodeFacts, of: &NodeFacts) -> Option<u64> {
+    Some(reporter.told.as_ref().ok()?.absentee(of.node)?.heard_ms)
 }
 
 fn cut(
     facts: &Facts,
     details: &Details<'_>,
-    deaf: &NodeFacts,
-    unheard: &NodeFacts,
+    receiver: &NodeFacts,
+    sender: &NodeFacts,
     is_mutual: bool,
 ) -> Diagnosis {
-    let (from, to) = (&unheard.name, &deaf.name);
-    let since_ms = heard_ms(deaf, unheard);
+    let (from, to) = (&sender.name, &receiver.name);
+    let since_ms = heard_ms(receiver, sender);
     let since = facts.since(since_ms);
-    let is_black_hole = details.is_black_hole(deaf, unheard);
-    let what = match (since_ms, heard_ms(unheard, deaf)) {
+    let is_black_hole = details.is_black_hole(receiver, sender);
+    let what = match (since_ms, heard_ms(sender, receiver)) {
         _ if is_black_hole => format!("{to} reports {from} down{since}, although it is running"),
-        (Some(since_ms), Some(back_ms)) if back_ms > since_ms + LATER_MS => {
+        (Some(since_ms), Some(back_ms)) if back_ms > since_ms + ONE_WAY_LAG_MS => {
             format!(
                 "{to} has received nothing from {from}{since}; the other direction worked until their connection closed"
             )
@@ -95,21 +97,21 @@ fn cut(
         .since(since_ms)
         .advise(ADVICE);
     if is_black_hole {
-        return finding.shown_by("only small packets pass between them");
+        return finding.with_evidence("only small packets pass between them");
     }
-    let Some((source, target)) = unheard.background.address.zip(deaf.background.address) else {
+    let Some((source, target)) = sender.background.address.zip(receiver.background.address) else {
         return finding;
     };
     let route =
         format!("ip route get {} ipproto udp sport {} dport {}", target.ip(), source.port(), target.port());
-    finding.shown_by(format!("no packets from {source} arrive at {target}")).at_machine(
+    finding.with_evidence(format!("no packets from {source} arrive at {target}")).with_host_command(
         facts,
-        unheard,
+        sender,
         |_| Some(route),
     )
 }
 
-fn shut_out(facts: &Facts, node: &NodeFacts) -> Diagnosis {
+fn isolated_node(facts: &Facts, node: &NodeFacts) -> Diagnosis {
     let name = &node.name;
     let down = facts.seen_by(node.node, Liveness::Down);
     let finding = if let Some((certificate, revoked)) =
@@ -119,12 +121,17 @@ fn shut_out(facts: &Facts, node: &NodeFacts) -> Diagnosis {
         // No automatic steps, because the revocation was deliberate.
         Diagnosis::new(Severity::Critical, Check::CutOff, what, certificates::renewal(facts, certificate))
             .since(Some(revoked.at_ms))
-            .shown_by(format!("{} was revoked on {} by {}", revoked.serial, date(revoked.at_ms), revoked.by))
+            .with_evidence(format!(
+                "{} was revoked on {} by {}",
+                revoked.serial,
+                date(revoked.at_ms),
+                revoked.by
+            ))
             .advise(
                 "to keep the node, renew its certificate, install the certificate and key, and send SIGHUP",
             )
     } else {
-        let since_ms = facts.nodes.iter().filter_map(|witness| heard_ms(witness, node)).max();
+        let since_ms = facts.nodes.iter().filter_map(|reporter| heard_ms(reporter, node)).max();
         let what =
             format!("{name} responds to this host, but is cut off from its peers{}", facts.since(since_ms));
         Diagnosis::new(Severity::Critical, Check::CutOff, what, "status --from all").since(since_ms).advise(
@@ -134,6 +141,6 @@ fn shut_out(facts: &Facts, node: &NodeFacts) -> Diagnosis {
     if down.is_empty() {
         finding.of(name)
     } else {
-        finding.of(name).shown_by(format!("reported down by {}", few(&down)))
+        finding.of(name).with_evidence(format!("reported down by {}", abbreviate(&down)))
     }
 }

@@ -3,7 +3,7 @@
 use shared::wire::node::NodeReport;
 
 use super::outages::longest_interval;
-use super::{Check, Details, Diagnosis, Facts, NodeFacts, Severity, few, time};
+use super::{Check, Details, Diagnosis, Facts, NodeFacts, Severity, abbreviate, time};
 
 const HOUR_MS: u64 = 3_600_000;
 
@@ -13,7 +13,7 @@ const DAILY_MS: u64 = 26 * HOUR_MS;
 /// The inferred age after a single backup.
 const WEEKLY_MS: u64 = 8 * 24 * HOUR_MS;
 
-pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
+pub(super) fn run_checks(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
     findings.extend(stale_backup(facts, details));
     findings.extend(details.nodes.iter().filter_map(|(node, report)| unapplied(node, report)));
 }
@@ -46,7 +46,7 @@ fn stale_backup(facts: &Facts, details: &Details<'_>) -> Option<Diagnosis> {
     };
     let finding = Diagnosis::new(Severity::Warning, Check::StaleBackup, what, "backup create backups")
         .since(last_ms.map(|at_ms| at_ms.saturating_add(limit_ms)))
-        .shown_by(format!("one is expected within {} (threshold backup-age)", time(limit_ms)));
+        .with_evidence(format!("one is expected within {} (threshold backup-age)", time(limit_ms)));
     Some(finding.advise("check the backup job, and take a backup into your usual directory"))
 }
 
@@ -59,16 +59,16 @@ fn unapplied(node: &NodeFacts, report: &NodeReport) -> Option<Diagnosis> {
             finding(format!("{name} failed to reload its configuration"), format!("node reload {name}"));
         return Some(
             finding
-                .shown_by(error)
+                .with_evidence(error)
                 .advise("correct the file and reload it; until then, a restart may fail too"),
         );
     }
     (!report.pending_restart.is_empty()).then(|| {
         finding(
-            format!("{name} needs a restart to apply {}", few(&report.pending_restart)),
+            format!("{name} needs a restart to apply {}", abbreviate(&report.pending_restart)),
             format!("node config {name}"),
         )
-        .shown_by("the last reload found changes that cannot be applied live")
+        .with_evidence("the last reload found changes that cannot be applied live")
         .advise("drain and restart it, or undo the change and reload")
     })
 }

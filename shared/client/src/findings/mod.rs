@@ -108,29 +108,31 @@ fn frozen(mut findings: Vec<Diagnosis>) -> Vec<Finding> {
 /// Runs the checks. Findings of equal severity keep this order.
 fn unordered(facts: &Facts, details: &Details<'_>) -> Vec<Diagnosis> {
     let mut findings = Vec::new();
-    absence::look(facts, &mut findings);
-    for look in [paths::look, links::look, capacity::look, nodes::look, integrity::losses] {
-        look(facts, details, &mut findings);
+    absence::run_checks(facts, &mut findings);
+    for run_checks in
+        [paths::run_checks, links::run_checks, capacity::run_checks, nodes::run_checks, integrity::losses]
+    {
+        run_checks(facts, details, &mut findings);
     }
-    quorums::look(facts, details, &mut findings);
-    clocks::look(facts, &mut findings);
-    work::look(facts, details, &mut findings);
-    data::look(facts, details, &mut findings);
+    quorums::run_checks(facts, details, &mut findings);
+    clocks::run_checks(facts, &mut findings);
+    work::run_checks(facts, details, &mut findings);
+    data::run_checks(facts, details, &mut findings);
     requests::errors(details, &mut findings);
-    outages::look(facts, details, &mut findings);
-    load::look(facts, details, &mut findings);
-    slow_clients::look(details, &mut findings);
-    for look in [certificates::look, authorities::look, releases::look] {
-        look(facts, &mut findings);
+    outages::run_checks(facts, details, &mut findings);
+    load::run_checks(facts, details, &mut findings);
+    slow_clients::run_checks(details, &mut findings);
+    for run_checks in [certificates::run_checks, authorities::run_checks, releases::run_checks] {
+        run_checks(facts, &mut findings);
     }
-    for look in [replication::look, maintenance::look, past::look] {
-        look(facts, details, &mut findings);
+    for run_checks in [replication::run_checks, maintenance::run_checks, past::run_checks] {
+        run_checks(facts, details, &mut findings);
     }
     findings
 }
 
 /// Quotes a key as a command argument. `None` if it is not printable text, or looks like a flag.
-fn typed(key: &[u8]) -> Option<String> {
+fn key_argument(key: &[u8]) -> Option<String> {
     let text = str::from_utf8(key).ok()?;
     (!text.starts_with('-') && !text.contains(char::is_control)).then(|| quoted(text))
 }
@@ -146,7 +148,7 @@ fn reaches(part: u64, whole: u64, permille: u64) -> bool {
 }
 
 /// Lists the first few items and counts the rest.
-fn few<T: ToString>(all: &[T]) -> String {
+fn abbreviate<T: ToString>(all: &[T]) -> String {
     const SHOWN_MAX: usize = 5;
     let shown: Vec<String> = all.iter().take(SHOWN_MAX).map(ToString::to_string).collect();
     let more = all.len() - shown.len();
@@ -199,16 +201,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_is_amiss_in_a_healthy_cluster() {
+    fn healthy_cluster_has_no_findings() {
         assert_eq!(findings(&sample::facts()), []);
     }
 
     #[test]
-    fn the_worst_comes_first() {
+    fn findings_are_sorted_by_severity() {
         let mut facts = sample::facts();
         facts.waiting.push("node-9".parse().unwrap());
         for node in [1, 2] {
-            sample::dies(&mut facts, node + 1);
+            sample::kill_node(&mut facts, node + 1);
         }
         let severities: Vec<Severity> = findings(&facts)
             .iter()
@@ -223,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_for_people() {
+    fn formats_durations_sizes_and_dates() {
         assert_eq!((time(61_000), size(1536), ms(12_345)), ("1m1s".into(), "1.5KiB".into(), "12.3ms".into()));
         let day_ms = 86_400_000;
         for (day, text) in [
@@ -238,6 +240,6 @@ mod tests {
                 (text.to_owned(), text.to_owned())
             );
         }
-        assert_eq!(few(&[1, 2, 3, 4, 5, 6, 7]), "1, 2, 3, 4, 5 and 2 more");
+        assert_eq!(abbreviate(&[1, 2, 3, 4, 5, 6, 7]), "1, 2, 3, 4, 5 and 2 more");
     }
 }

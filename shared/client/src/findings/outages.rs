@@ -6,7 +6,7 @@ use shared::wire::node::{OutageKind, PeerLink};
 use shared::wire::vitals::EpisodeKind;
 
 use super::details::{Details, Link, distinct_pairs};
-use super::{Check, Criteria, Diagnosis, Facts, NodeFacts, Severity, few, time};
+use super::{Check, Criteria, Diagnosis, Facts, NodeFacts, Severity, abbreviate, time};
 
 /// The outages that one peer observed. Ordered by count first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,7 +36,7 @@ impl Series {
         let what = format!("{subject} {} times{}", self.count, facts.since(Some(self.first_ms)));
         Diagnosis::new(Severity::Warning, check, what, command)
             .since(Some(self.first_ms))
-            .shown_by(format!("most recently at {}", facts.clock_time(self.last_ms)))
+            .with_evidence(format!("most recently at {}", facts.clock_time(self.last_ms)))
     }
 }
 
@@ -44,7 +44,7 @@ pub(super) fn longest_interval(times: &[u64]) -> Option<u64> {
     times.iter().zip(times.iter().skip(1)).map(|(earlier, later)| later.saturating_sub(*earlier)).max()
 }
 
-pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
+pub(super) fn run_checks(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
     let flaps = |link: &PeerLink| Series::of(facts, details.criteria, link, OutageKind::Unreachable);
     let mut links: Vec<&Link<'_>> = details.links.iter().filter(|link| flaps(link.state).is_some()).collect();
     for node in facts.nodes.iter().filter(|node| node.status != Status::Lost) {
@@ -62,7 +62,9 @@ pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diag
         findings.push(
             series
                 .finding(facts, Check::Flapping, &subject, format!("node show {}", link.from.name))
-                .shown_by_all((pairs.len() > 1).then(|| format!("flapping links: {}", few(&pairs))))
+                .with_all_evidence(
+                    (pairs.len() > 1).then(|| format!("flapping links: {}", abbreviate(&pairs))),
+                )
                 .advise("check the switches, routes and firewalls between the nodes"),
         );
     }
@@ -70,7 +72,7 @@ pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diag
 
 fn flapping(facts: &Facts, node: &NodeFacts, series: Series) -> Diagnosis {
     let name = &node.name;
-    let episodes = node.told.iter().flat_map(|told| told.episodes());
+    let episodes = node.told.iter().flat_map(|report| report.episodes());
     let stalls = episodes.filter(|episode| {
         episode.kind == EpisodeKind::Standstill && episode.until_ms > Some(series.first_ms)
     });
@@ -89,8 +91,8 @@ fn crash_loop(facts: &Facts, details: &Details<'_>, node: &NodeFacts) -> Option<
     let (name, criteria) = (&node.name, details.criteria);
     // Nodes of release 0.2 report crashes only as episodes.
     let crash = EpisodeKind::Restart { node: node.node, was_stopped: false };
-    let episodes = facts.told().filter_map(|(_, witness)| {
-        let crashes = witness.episodes().filter(|episode| episode.kind == crash);
+    let episodes = facts.told().filter_map(|(_, reporter)| {
+        let crashes = reporter.episodes().filter(|episode| episode.kind == crash);
         Series::recurring(facts.now_ms, criteria, crashes.map(|episode| episode.from_ms))
     });
     let outages =
@@ -99,6 +101,6 @@ fn crash_loop(facts: &Facts, details: &Details<'_>, node: &NodeFacts) -> Option<
         .chain(episodes)
         .max()?
         .finding(facts, Check::Restarts, &format!("{name} has crashed"), format!("audit list --node {name}"))
-        .shown_by_all(node.told.iter().map(|told| format!("uptime: {}", time(told.uptime_ms))));
+        .with_all_evidence(node.told.iter().map(|report| format!("uptime: {}", time(report.uptime_ms))));
     Some(finding.of(name).advise("check its log, and the kernel log for OOM kills"))
 }

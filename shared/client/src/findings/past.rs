@@ -6,10 +6,11 @@ use shared::wire::vitals::{Episode, EpisodeKind};
 use super::facts::{Facts, NodeFacts, SelfReport};
 use super::{Check, Details, Diagnosis, Severity, time};
 
-pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
-    for (node, told) in facts.told() {
-        let own = recent(facts, told).rev().filter_map(|episode| over(facts, node, episode));
-        for finding in restart(facts, node).into_iter().chain(own).chain(outage(facts, details, node, told)) {
+pub(super) fn run_checks(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
+    for (node, report) in facts.told() {
+        let own = recent(facts, report).rev().filter_map(|episode| resolved_episode(facts, node, episode));
+        for finding in restart(facts, node).into_iter().chain(own).chain(outage(facts, details, node, report))
+        {
             // Keep only the newest of each kind, and none if the problem is active again.
             if !findings.iter().any(|known| (known.code, &known.node) == (finding.code, &finding.node)) {
                 findings.push(finding);
@@ -18,12 +19,12 @@ pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diag
     }
 }
 
-fn recent<'a>(facts: &'a Facts, told: &'a SelfReport) -> impl DoubleEndedIterator<Item = &'a Episode> {
+fn recent<'a>(facts: &'a Facts, report: &'a SelfReport) -> impl DoubleEndedIterator<Item = &'a Episode> {
     let is_recent = |until_ms: u64| facts.now_ms.saturating_sub(until_ms) < facts.thresholds.recent_ms;
-    told.episodes().filter(move |episode| episode.until_ms.is_some_and(is_recent))
+    report.episodes().filter(move |episode| episode.until_ms.is_some_and(is_recent))
 }
 
-fn over(facts: &Facts, node: &NodeFacts, episode: &Episode) -> Option<Diagnosis> {
+fn resolved_episode(facts: &Facts, node: &NodeFacts, episode: &Episode) -> Option<Diagnosis> {
     let (name, until_ms) = (&node.name, episode.until_ms?);
     let (from, until) = (facts.clock_time(episode.from_ms), facts.clock_time(until_ms));
     let (code, what) = match episode.kind {
@@ -52,7 +53,7 @@ fn resolved(node: &NodeFacts, code: Check, what: String, from_ms: u64, until_ms:
     let finding = Diagnosis::new(Severity::Note, code, what, format!("node show {}", node.name))
         .of(&node.name)
         .since(Some(from_ms))
-        .shown_by(format!("resolved after {}", time(until_ms.saturating_sub(from_ms))));
+        .with_evidence(format!("resolved after {}", time(until_ms.saturating_sub(from_ms))));
     Diagnosis { until_ms: Some(until_ms), ..finding }
 }
 
@@ -61,13 +62,13 @@ fn restart(facts: &Facts, node: &NodeFacts) -> Option<Diagnosis> {
     let is_restart = |episode: &&Episode| matches!(episode.kind, EpisodeKind::Restart { node: other, .. } if other == node.node);
     let seen = facts
         .told()
-        .map(|(_, witness)| recent(facts, witness).filter(is_restart).collect::<Vec<_>>())
+        .map(|(_, reporter)| recent(facts, reporter).filter(is_restart).collect::<Vec<_>>())
         .max_by_key(Vec::len)?;
-    over(facts, node, seen.last()?)
+    resolved_episode(facts, node, seen.last()?)
 }
 
 /// The last network outage that most of its peers saw.
-fn outage(facts: &Facts, details: &Details<'_>, node: &NodeFacts, told: &SelfReport) -> Option<Diagnosis> {
+fn outage(facts: &Facts, details: &Details<'_>, node: &NodeFacts, report: &SelfReport) -> Option<Diagnosis> {
     let seen: Vec<(u64, u64)> = details
         .links_to(node)
         .filter_map(|link| link.outages_of(OutageKind::Unreachable).last())
@@ -75,7 +76,7 @@ fn outage(facts: &Facts, details: &Details<'_>, node: &NodeFacts, told: &SelfRep
         .filter(|(_, until_ms)| facts.now_ms.saturating_sub(*until_ms) < facts.thresholds.recent_ms)
         .collect();
     let &(from_ms, until_ms) = seen.iter().max()?;
-    let has_stalled = told
+    let has_stalled = report
         .episodes()
         .any(|episode| episode.kind == EpisodeKind::Standstill && episode.until_ms > Some(from_ms));
     if has_stalled || seen.len() * 2 <= details.links_to(node).count() {

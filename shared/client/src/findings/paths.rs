@@ -1,11 +1,11 @@
 //! Findings about links that work only in part: MTU black holes and packet loss.
 
 use super::details::{Details, Link, distinct_pairs};
-use super::{Check, Diagnosis, Facts, Severity, few, ms, reaches};
+use super::{Check, Diagnosis, Facts, Severity, abbreviate, ms, reaches};
 
 const LINKS_SHOWN: usize = 4;
 
-pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
+pub(super) fn run_checks(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
     findings.extend(black_hole(facts, details));
     findings.extend(loss(details));
 }
@@ -23,7 +23,7 @@ fn finding(check: Check, links: &[&Link<'_>], what: impl Fn(String) -> String) -
     };
     let finding =
         Diagnosis::new(Severity::Warning, check, what(ends), format!("node show {}", first.from.name))
-            .shown_by_all((pairs.len() > 1).then(|| format!("links: {}", few(&pairs))));
+            .with_all_evidence((pairs.len() > 1).then(|| format!("links: {}", abbreviate(&pairs))));
     Some(Diagnosis { node: common.map(|node| node.name.to_string()), ..finding })
 }
 
@@ -33,9 +33,9 @@ fn black_hole(facts: &Facts, details: &Details<'_>) -> Option<Diagnosis> {
     let what = |ends| format!("MTU black hole between {ends}: small packets pass, large ones are dropped");
     let ping = first.to.background.address.map(|address| format!("ping -c 3 -M do -s 1200 {}", address.ip()));
     let finding = finding(Check::MtuBlackHole, &links, what)?
-        .shown_by("small probes are answered, but not those of 1,200 bytes, which QUIC requires")
+        .with_evidence("small probes are answered, but not those of 1,200 bytes, which QUIC requires")
         .advise("raise the MTU of every interface and tunnel on the path to at least 1,280");
-    Some(finding.at_machine(facts, first.from, |_| ping))
+    Some(finding.with_host_command(facts, first.from, |_| ping))
 }
 
 fn loss(details: &Details<'_>) -> Option<Diagnosis> {
@@ -59,7 +59,7 @@ fn loss(details: &Details<'_>) -> Option<Diagnosis> {
     let finding =
         finding(Check::LossyLink, &links, |ends| format!("{percent:.0}% packet loss between {ends}"))?;
     Some(
-        finding.shown_by_all(lines).advise(
+        finding.with_all_evidence(lines).advise(
             "check interfaces and switches for errors, and that net.core.rmem_max is at least 8388608",
         ),
     )

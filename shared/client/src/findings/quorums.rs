@@ -8,47 +8,50 @@ use shared::quorum::Quorum;
 use shared::token::PartitionId;
 
 use super::facts::Facts;
-use super::{Check, Details, Diagnosis, Severity, count, few};
+use super::{Check, Details, Diagnosis, Severity, abbreviate, count};
 use crate::health::{Demand, PartitionHealth, Service};
 
-pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
-    let ask = |whose, demand| Asked {
-        whose,
+pub(super) fn run_checks(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
+    let ask = |subject, demand| QuorumHealth {
+        subject,
         demand,
         partitions: facts.partitions_without(&details.isolated, demand),
     };
     let all = ask(None, facts.demand());
-    let buckets: Vec<Asked<'_>> =
+    let buckets: Vec<QuorumHealth<'_>> =
         facts.buckets.iter().filter_map(|bucket| Some(ask(Some(bucket), facts.demand_of(bucket)?))).collect();
-    let lost: Vec<&Asked<'_>> =
-        std::iter::once(&all).chain(&buckets).filter(|asked| asked.lost().next().is_some()).collect();
-    lost.iter().for_each(|asked| findings.push(no_quorum(facts, asked)));
-    short(facts, &all, &buckets, findings);
+    let unavailable: Vec<&QuorumHealth<'_>> = std::iter::once(&all)
+        .chain(&buckets)
+        .filter(|health| health.unavailable().next().is_some())
+        .collect();
+    unavailable.iter().for_each(|health| findings.push(no_quorum(facts, health)));
+    under_replicated(facts, &all, &buckets, findings);
     overlap(facts, findings);
 }
 
 /// Partition health under the quorum requirements of one bucket, or the cluster's defaults.
-struct Asked<'a> {
-    whose: Option<&'a Bucket>,
+struct QuorumHealth<'a> {
+    subject: Option<&'a Bucket>,
     demand: Demand,
     partitions: Vec<PartitionHealth>,
 }
 
-impl Asked<'_> {
+impl QuorumHealth<'_> {
     /// Partitions whose requests fail.
-    fn lost(&self) -> impl Iterator<Item = &PartitionHealth> {
+    fn unavailable(&self) -> impl Iterator<Item = &PartitionHealth> {
         self.partitions.iter().filter(|partition| partition.is_unavailable())
     }
 
     /// Partitions that are available but under-replicated.
-    fn short(&self) -> impl Iterator<Item = &PartitionHealth> {
+    fn under_replicated(&self) -> impl Iterator<Item = &PartitionHealth> {
         self.partitions.iter().filter(|partition| !partition.is_unavailable() && !partition.is_whole())
     }
 
     /// The number of under-replicated partitions that one more failure would make unavailable.
-    fn on_the_edge(&self, facts: &Facts) -> u64 {
-        self.short().filter(|partition| partition.live() <= needed(facts, partition, self.demand)).count()
-            as u64
+    fn at_risk(&self, facts: &Facts) -> u64 {
+        self.under_replicated()
+            .filter(|partition| partition.live() <= needed(facts, partition, self.demand))
+            .count() as u64
     }
 
     /// Formats N, R, W and strictness.
@@ -75,41 +78,45 @@ pub(super) fn regained(facts: &Facts) -> BTreeMap<NodeId, u64> {
     regained
 }
 
-fn no_quorum(facts: &Facts, asked: &Asked<'_>) -> Diagnosis {
-    let lost: Vec<&PartitionHealth> = asked.lost().collect();
+fn no_quorum(facts: &Facts, health: &QuorumHealth<'_>) -> Diagnosis {
+    let unavailable: Vec<&PartitionHealth> = health.unavailable().collect();
     let of = |what: &str, is: &dyn Fn(&PartitionHealth) -> bool| {
-        let these: Vec<PartitionId> =
-            lost.iter().filter(|partition| is(partition)).map(|partition| partition.partition).collect();
+        let these: Vec<PartitionId> = unavailable
+            .iter()
+            .filter(|partition| is(partition))
+            .map(|partition| partition.partition)
+            .collect();
         format!("{what}: {}", if these.is_empty() { "none".to_owned() } else { few_numbers(&these) })
     };
-    let many = format!("{} of {} partitions", lost.len(), asked.partitions.len());
+    let many = format!("{} of {} partitions", unavailable.len(), health.partitions.len());
     let fails = |service: fn(&PartitionHealth) -> Service| {
-        lost.iter().any(|partition| service(partition) == Service::Refused)
+        unavailable.iter().any(|partition| service(partition) == Service::Refused)
     };
     let effect = match (fails(|partition| partition.reads), fails(|partition| partition.writes)) {
         (true, false) => "reads fail, writes succeed",
         (false, true) => "writes fail, reads succeed",
         _ => "reads and writes fail",
     };
-    let (what, command) = match asked.whose {
+    let (what, command) = match health.subject {
         None => (format!("{many} have no quorum: {effect}"), "health".to_owned()),
         Some(Bucket { name, .. }) => (
-            format!("{many} have no quorum for bucket {name} ({}): {effect}", asked.numbers(facts)),
+            format!("{many} have no quorum for bucket {name} ({}): {effect}", health.numbers(facts)),
             format!("health --bucket {name}"),
         ),
     };
     Diagnosis::new(Severity::Critical, Check::NoQuorum, what, command)
-        .shown_by(of("reads fail in", &|partition| partition.reads == Service::Refused))
-        .shown_by(of("writes fail in", &|partition| partition.writes == Service::Refused))
-        .shown_by(format!("missing: {}", missing(facts, &lost)))
-        .advise(remedy(&lost))
+        .with_evidence(of("reads fail in", &|partition| partition.reads == Service::Refused))
+        .with_evidence(of("writes fail in", &|partition| partition.writes == Service::Refused))
+        .with_evidence(format!("missing: {}", missing(facts, &unavailable)))
+        .advise(remedy(&unavailable))
 }
 
 /// Advice for restoring quorum.
-fn remedy(lost: &[&PartitionHealth]) -> &'static str {
-    let is_missing = lost.iter().any(|partition| !partition.missing.is_empty());
-    let is_full =
-        lost.iter().any(|partition| partition.writes == Service::Refused && !partition.full.is_empty());
+fn remedy(unavailable: &[&PartitionHealth]) -> &'static str {
+    let is_missing = unavailable.iter().any(|partition| !partition.missing.is_empty());
+    let is_full = unavailable
+        .iter()
+        .any(|partition| partition.writes == Service::Refused && !partition.full.is_empty());
     match (is_full, is_missing) {
         (true, false) => {
             "free disk space on the nodes that reject writes, unless their findings name another cause"
@@ -125,27 +132,37 @@ fn remedy(lost: &[&PartitionHealth]) -> &'static str {
 
 /// Reports under-replication once, since buckets share their owners, with a line for each bucket whose own
 /// quorums are at risk.
-fn short(facts: &Facts, all: &Asked<'_>, buckets: &[Asked<'_>], findings: &mut Vec<Diagnosis>) {
-    let short: Vec<&PartitionHealth> = all.short().collect();
-    let Some(worst) = short.iter().min_by_key(|partition| partition.live()) else { return };
+fn under_replicated(
+    facts: &Facts,
+    all: &QuorumHealth<'_>,
+    buckets: &[QuorumHealth<'_>],
+    findings: &mut Vec<Diagnosis>,
+) {
+    let under_replicated: Vec<&PartitionHealth> = all.under_replicated().collect();
+    let Some(worst) = under_replicated.iter().min_by_key(|partition| partition.live()) else { return };
     let fewest = worst.live();
-    let bound = if short.iter().all(|partition| partition.live() == fewest) { "" } else { "as few as " };
+    let bound =
+        if under_replicated.iter().all(|partition| partition.live() == fewest) { "" } else { "as few as " };
     // All replicas can be up while some reject writes.
     let n = usize::from(facts.quorums().of(&worst.owners).n());
     let up = if fewest < n { format!(" ({bound}{fewest} of {n} replicas up)") } else { String::new() };
-    let what = format!("{} of {} partitions are under-replicated{up}", short.len(), all.partitions.len());
+    let what =
+        format!("{} of {} partitions are under-replicated{up}", under_replicated.len(), all.partitions.len());
     let would_lose =
         |edge: u64| format!("{} would lose quorum if another replica failed", count(edge, "partition"));
     let mut finding = Diagnosis::new(Severity::Warning, Check::ShortQuorum, what, "health")
-        .shown_by(would_lose(all.on_the_edge(facts)));
-    for (asked, edge) in
-        buckets.iter().map(|asked| (asked, asked.on_the_edge(facts))).filter(|(_, edge)| *edge > 0)
+        .with_evidence(would_lose(all.at_risk(facts)));
+    for (health, edge) in
+        buckets.iter().map(|health| (health, health.at_risk(facts))).filter(|(_, edge)| *edge > 0)
     {
-        let name = asked.whose.map_or("", |bucket| bucket.name.as_str());
-        finding =
-            finding.shown_by(format!("for bucket {name} ({}): {}", asked.numbers(facts), would_lose(edge)));
+        let name = health.subject.map_or("", |bucket| bucket.name.as_str());
+        finding = finding.with_evidence(format!(
+            "for bucket {name} ({}): {}",
+            health.numbers(facts),
+            would_lose(edge)
+        ));
     }
-    findings.push(finding.shown_by(format!("missing: {}", missing(facts, &short))));
+    findings.push(finding.with_evidence(format!("missing: {}", missing(facts, &under_replicated))));
 }
 
 /// Lists the owners of these partitions that are down, rebuilding or rejecting writes.
@@ -159,20 +176,20 @@ fn missing(facts: &Facts, partitions: &[&PartitionHealth]) -> String {
     let full = of(|partition| &partition.full).into_iter();
     let full = full.map(|node| format!("{} (rejecting writes)", facts.name_of(node)));
     let names: Vec<String> = missing.chain(lacking).chain(full).collect();
-    if names.is_empty() { "none of the current replicas".to_owned() } else { few(&names) }
+    if names.is_empty() { "none of the current replicas".to_owned() } else { abbreviate(&names) }
 }
 
 fn few_numbers(partitions: &[PartitionId]) -> String {
-    few(&partitions.iter().map(|partition| partition.0).collect::<Vec<_>>())
+    abbreviate(&partitions.iter().map(|partition| partition.0).collect::<Vec<_>>())
 }
 
 /// With R+W<=N, a read may miss the latest write even if all nodes are up.
 fn overlap(facts: &Facts, findings: &mut Vec<Diagnosis>) {
-    let of = |whose: String, quorum: Quorum, command: String| {
-        let what = format!("{whose} has {quorum}: reads may miss the newest write");
+    let of = |subject: String, quorum: Quorum, command: String| {
+        let what = format!("{subject} has {quorum}: reads may miss the newest write");
         let sum = u32::from(quorum.r()) + u32::from(quorum.w());
         Diagnosis::new(Severity::Note, Check::NoOverlap, what, command)
-            .shown_by(format!("R+W={sum} does not exceed N={}", quorum.n()))
+            .with_evidence(format!("R+W={sum} does not exceed N={}", quorum.n()))
     };
     if !facts.quorum.overlaps() {
         let w = facts.quorum.n() + 1 - facts.quorum.r();
@@ -182,8 +199,8 @@ fn overlap(facts: &Facts, findings: &mut Vec<Diagnosis>) {
         let Ok(quorum) = facts.quorum.with(bucket.r, bucket.w) else { continue };
         if !quorum.overlaps() {
             let w = quorum.n() + 1 - quorum.r();
-            let whose = format!("bucket {}", bucket.name);
-            findings.push(of(whose, quorum, format!("bucket set {} --w {w}", bucket.name)));
+            let subject = format!("bucket {}", bucket.name);
+            findings.push(of(subject, quorum, format!("bucket set {} --w {w}", bucket.name)));
         }
     }
 }
@@ -192,76 +209,82 @@ fn overlap(facts: &Facts, findings: &mut Vec<Diagnosis>) {
 mod tests {
     use shared::wire::look::Liveness;
 
-    use super::super::sample::{dies, facts, gist, none, only, told};
+    use super::super::sample::{facts, kill_node, none, only, report_mut, summary_of};
     use super::*;
 
     #[test]
-    fn partitions_without_a_quorum_are_critical_and_short_ones_a_warning() {
+    fn no_quorum_is_critical_and_under_replication_a_warning() {
         let mut facts = facts();
-        dies(&mut facts, 3);
-        assert_eq!(gist(&facts, "short-quorum"), (Severity::Warning, None, "health".into()));
-        let short = only(&facts, "short-quorum");
-        assert_eq!(short.what, "6 of 8 partitions are under-replicated (2 of 3 replicas up)");
-        assert!(short.evidence.contains(&"missing: node-3".to_owned()), "{short:?}");
+        kill_node(&mut facts, 3);
+        assert_eq!(summary_of(&facts, "short-quorum"), (Severity::Warning, None, "health".into()));
+        let under_replicated = only(&facts, "short-quorum");
+        assert_eq!(under_replicated.what, "6 of 8 partitions are under-replicated (2 of 3 replicas up)");
+        assert!(under_replicated.evidence.contains(&"missing: node-3".to_owned()), "{under_replicated:?}");
         assert!(none(&facts, "no-quorum"));
-        dies(&mut facts, 4);
-        let lost = only(&facts, "no-quorum");
-        assert_eq!((lost.severity, lost.evidence.len()), (Severity::Critical, 3));
-        assert!(lost.evidence[0].starts_with("reads fail in: "), "{lost:?}");
+        kill_node(&mut facts, 4);
+        let unavailable = only(&facts, "no-quorum");
+        assert_eq!((unavailable.severity, unavailable.evidence.len()), (Severity::Critical, 3));
+        assert!(unavailable.evidence[0].starts_with("reads fail in: "), "{unavailable:?}");
     }
 
     #[test]
-    fn a_node_that_is_refilled_or_cut_off_is_no_part_of_a_quorum() {
+    fn rebuilding_or_isolated_node_does_not_count_towards_quorum() {
         let mut facts = facts();
-        told(&mut facts, 3).lacking = (0..8).map(PartitionId).collect();
-        let short = only(&facts, "short-quorum");
-        assert_eq!(short.evidence[1], "missing: node-3 (rebuilding)");
-        dies(&mut facts, 4);
-        let lost = only(&facts, "no-quorum");
-        assert_eq!(lost.evidence[1], "writes fail in: none", "{lost:?}");
-        told(&mut facts, 3).lacking.clear();
+        report_mut(&mut facts, 3).lacking = (0..8).map(PartitionId).collect();
+        let under_replicated = only(&facts, "short-quorum");
+        assert_eq!(under_replicated.evidence[1], "missing: node-3 (rebuilding)");
+        kill_node(&mut facts, 4);
+        let unavailable = only(&facts, "no-quorum");
+        assert_eq!(unavailable.evidence[1], "writes fail in: none", "{unavailable:?}");
+        report_mut(&mut facts, 3).lacking.clear();
         assert!(none(&facts, "no-quorum"));
         for observer in [1, 2] {
-            let peers = &mut told(&mut facts, observer).peers;
+            let peers = &mut report_mut(&mut facts, observer).peers;
             peers.iter_mut().filter(|peer| peer.node.0 == 3).for_each(|peer| peer.liveness = Liveness::Down);
         }
         assert!(only(&facts, "no-quorum").evidence[2].contains("node-3"));
     }
 
     #[test]
-    fn where_all_disks_are_full_room_is_what_is_wanted() {
+    fn advises_freeing_space_when_all_disks_are_full() {
         let mut facts = facts();
         for number in 1..=4 {
-            told(&mut facts, number).store.refuses_writes = Some("the disk is full".into());
+            report_mut(&mut facts, number).store.refuses_writes = Some("the disk is full".into());
         }
-        let lost = only(&facts, "no-quorum");
-        assert!(lost.advice.starts_with("free disk space") && !lost.advice.contains("replace"), "{lost:?}");
-        assert!(lost.evidence[2].starts_with("missing: node-1 (rejecting writes), node-2 "), "{lost:?}");
-        dies(&mut facts, 4);
+        let unavailable = only(&facts, "no-quorum");
+        assert!(
+            unavailable.advice.starts_with("free disk space") && !unavailable.advice.contains("replace"),
+            "{unavailable:?}"
+        );
+        assert!(
+            unavailable.evidence[2].starts_with("missing: node-1 (rejecting writes), node-2 "),
+            "{unavailable:?}"
+        );
+        kill_node(&mut facts, 4);
         let both = only(&facts, "no-quorum").advice;
         assert!(both.starts_with("free disk space") && both.contains("node replace"), "{both}");
     }
 
     #[test]
-    fn a_bucket_is_judged_by_its_own_numbers() {
+    fn bucket_is_checked_with_its_own_quorums() {
         let mut facts = facts();
         let mut whole = Bucket::plain("whole".parse().unwrap());
         (whole.r, whole.w, whole.strict) = (Some(3), Some(1), Some(true));
         facts.buckets.push(whole);
         assert!(none(&facts, "no-quorum"));
-        dies(&mut facts, 3);
-        let lost = only(&facts, "no-quorum");
+        kill_node(&mut facts, 3);
+        let unavailable = only(&facts, "no-quorum");
         assert_eq!(
-            lost.what,
+            unavailable.what,
             "6 of 8 partitions have no quorum for bucket whole (N=3 R=3 W=1, strict): reads fail, writes succeed"
         );
-        assert_eq!(lost.command, "health --bucket whole");
-        assert_eq!(lost.evidence[1], "writes fail in: none");
+        assert_eq!(unavailable.command, "health --bucket whole");
+        assert_eq!(unavailable.evidence[1], "writes fail in: none");
         facts.buckets[1].r = Some(2);
         facts.buckets[1].w = Some(2);
-        let short = only(&facts, "short-quorum");
+        let under_replicated = only(&facts, "short-quorum");
         assert_eq!(
-            short.evidence,
+            under_replicated.evidence,
             [
                 "6 partitions would lose quorum if another replica failed",
                 "for bucket whole (N=3 R=2 W=2, strict): 6 partitions would lose quorum if another replica failed",
@@ -272,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_that_do_not_overlap_are_worth_a_word() {
+    fn non_overlapping_quorums_are_a_note() {
         let mut facts = facts();
         facts.buckets[0].r = Some(1);
         let finding = only(&facts, "no-overlap");

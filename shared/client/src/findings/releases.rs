@@ -3,9 +3,9 @@
 use shared::wire::cluster::Program;
 
 use super::facts::{Facts, NodeFacts};
-use super::{Check, Diagnosis, Severity, few};
+use super::{Check, Diagnosis, Severity, abbreviate};
 
-pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
+pub(super) fn run_checks(facts: &Facts, findings: &mut Vec<Diagnosis>) {
     let runs = |node: &NodeFacts| Some((node.name.clone(), node.told.as_ref().ok()?.program.clone()?));
     let programs: Vec<_> = facts.nodes.iter().filter_map(runs).collect();
     let Some(newest) = programs.iter().map(|(_, program)| program.speaks).max() else { return };
@@ -22,14 +22,17 @@ pub(super) fn look(facts: &Facts, findings: &mut Vec<Diagnosis>) {
         let what = "every node runs the new release, but the upgrade has not been finished";
         findings.push(
             Diagnosis::new(Severity::Note, Check::Upgrade, what, "upgrade finish")
-                .shown_by(format!("the cluster uses protocol {}; its nodes support {newest}", facts.protocol))
+                .with_evidence(format!(
+                    "the cluster uses protocol {}; its nodes support {newest}",
+                    facts.protocol
+                ))
                 .advise("finish the upgrade once you no longer need to roll back"),
         );
     }
 }
 
 fn runs_or_run(names: &[String]) -> String {
-    format!("{} {}", few(names), if names.len() == 1 { "runs" } else { "run" })
+    format!("{} {}", abbreviate(names), if names.len() == 1 { "runs" } else { "run" })
 }
 
 #[cfg(test)]
@@ -40,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_upgrade_that_stands_half_finished_is_told_with_who_holds_it_up() {
+    fn partial_upgrade_names_the_old_nodes() {
         let mut facts = facts();
         facts.protocol = Protocol::FIRST;
         facts.nodes[2].told.as_mut().unwrap().program = Some(Program::first());
@@ -50,7 +53,7 @@ mod tests {
     }
 
     #[test]
-    fn an_upgrade_can_be_finished_once_everybody_is_known_to_be_upgraded() {
+    fn suggests_finishing_once_all_nodes_are_upgraded() {
         let mut facts = facts();
         facts.protocol = Protocol::FIRST;
         assert_eq!(only(&facts, "upgrade").command, "upgrade finish");

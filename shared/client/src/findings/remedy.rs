@@ -62,8 +62,8 @@ pub(super) fn start(machine: &Machine) -> Option<String> {
         .iter()
         .map(|word| if word == "--config" { word.clone() } else { quoted(word) })
         .collect();
-    let by_hand = (!words.is_empty()).then(|| words.join(" "));
-    machine.unit.as_ref().map(|unit| format!("sudo systemctl restart {}", quoted(unit))).or(by_hand)
+    let direct_command = (!words.is_empty()).then(|| words.join(" "));
+    machine.unit.as_ref().map(|unit| format!("sudo systemctl restart {}", quoted(unit))).or(direct_command)
 }
 
 /// The shell command that resumes or restarts an unresponsive node. Remotely, a suspended process looks like

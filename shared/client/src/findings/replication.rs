@@ -5,7 +5,7 @@ use super::{Check, Details, Diagnosis, Facts, Severity, count};
 /// The lowest replication factor at which a majority survives the loss of a replica.
 const RECOMMENDED: u64 = 3;
 
-pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
+pub(super) fn run_checks(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
     findings.extend(mixed(facts, details));
     findings.extend(too_low(facts, details));
 }
@@ -28,7 +28,7 @@ fn mixed(facts: &Facts, details: &Details<'_>) -> Option<Diagnosis> {
         .partitions
         .iter()
         .map(|(quorum, partitions)| format!("{quorum}: {}", count((*partitions).into(), "partition")));
-    Some(Diagnosis::new(Severity::Warning, Check::MixedReplication, what, "plan show").shown_by_all(lines).advise(
+    Some(Diagnosis::new(Severity::Warning, Check::MixedReplication, what, "plan show").with_all_evidence(lines).advise(
         "a change was cancelled while a node was down; once all nodes are up, `plan show` and `plan commit` restore N",
     ))
 }
@@ -70,7 +70,7 @@ fn too_low(facts: &Facts, details: &Details<'_>) -> Option<Diagnosis> {
     );
     Some(
         finding
-            .shown_by(format!(
+            .with_evidence(format!(
                 "each key is on {n} of {}; adding nodes alone adds no copies",
                 count(nodes, "node")
             ))

@@ -10,7 +10,7 @@ use shared::wire::node::{BackupRecord, NodeReport, Outage, OutageKind, PeerLink}
 use shared::wire::replication::{ReplicasChange, ReplicationReport};
 use shared::wire::telemetry::Histogram;
 
-use super::sample::{NOON_MS, dies, facts, operation};
+use super::sample::{NOON_MS, facts, kill_node, operation};
 use super::{Check, Criteria, Diagnosis, Evidence, Facts, Severity, findings};
 
 const MINUTE_MS: u64 = 60_000;
@@ -63,7 +63,7 @@ fn a_slow_crash_loop_can_alert_throughout_its_cycle_and_planned_restarts_never()
         })
     };
     let mut down = facts();
-    dies(&mut down, 3);
+    kill_node(&mut down, 3);
     for period_ms in [90_000, 10 * MINUTE_MS] {
         let ago = |last_ms| [2, 1, 0].map(|cycles| last_ms + cycles * period_ms);
         assert!((0..=period_ms).step_by(15_000).all(|last_ms| alerts(
@@ -159,7 +159,7 @@ fn every_error_is_reported_unless_a_related_finding_explains_it() {
     }
     assert_eq!(failing(facts(), Port::Quic, "stopping", 500), [], "a rolling restart");
     let mut outage = facts();
-    [3, 4].into_iter().for_each(|node| dies(&mut outage, node));
+    [3, 4].into_iter().for_each(|node| kill_node(&mut outage, node));
     outage.strict = true;
     let general = |code| {
         failing(outage.clone(), Port::Http, code, 40).into_iter().find(|one| one.code == Check::ClientErrors)

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use shared::id::Name;
 use shared::wire::clients::{ClientErrors, Credential, Port, code};
 
-use super::{Check, Details, Diagnosis, Severity, count, few, reaches, time};
+use super::{Check, Details, Diagnosis, Severity, abbreviate, count, reaches, time};
 
 /// `busy` responses are a warning once they reach this share of all requests.
 const OVERLOAD_PERMILLE: u64 = 5;
@@ -53,7 +53,7 @@ impl<'a> Errors<'a> {
     ) -> Option<String> {
         let counts: Vec<String> =
             self.ranked(key).iter().map(|(key, count)| format!("{key}: {count}")).collect();
-        (!counts.is_empty()).then(|| format!("by {title}: {}", few(&counts)))
+        (!counts.is_empty()).then(|| format!("by {title}: {}", abbreviate(&counts)))
     }
 
     fn by_client(&self) -> Option<String> {
@@ -80,16 +80,16 @@ pub(super) fn errors(details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
             report.errors.iter().filter(|errors| details.is_current(report, errors.recent, errors.last_ms));
         for errors in current.filter(|errors| !is_retried(errors)) {
             let group = match findings.iter().position(|finding| explains(finding, &node.name, errors)) {
-                Some(place) => explained.entry(place).or_default(),
+                Some(index) => explained.entry(index).or_default(),
                 None => classes.entry(class(errors)).or_default(),
             };
             group.0.push((&node.name, errors));
         }
     }
-    for (place, finding) in findings.iter_mut().enumerate() {
+    for (index, finding) in findings.iter_mut().enumerate() {
         finding
             .evidence
-            .extend(explained.get(&place).and_then(Errors::by_client).map(|line| format!("errors {line}")));
+            .extend(explained.get(&index).and_then(Errors::by_client).map(|line| format!("errors {line}")));
     }
     let mut classes = Vec::from_iter(classes);
     classes.sort_by_key(|(_, errors)| Reverse(errors.total()));
@@ -173,7 +173,7 @@ fn report(details: &Details<'_>, class: Class, errors: &Errors<'_>) -> Option<Di
             let names: Vec<String> = commands.iter().map(|(name, _)| name.to_uppercase()).collect();
             (
                 Check::RejectedRequests,
-                format!("{client} sends unsupported commands or options ({})", few(&names)),
+                format!("{client} sends unsupported commands or options ({})", abbreviate(&names)),
                 "dynamo-applications(7) lists the supported commands",
             )
         }
@@ -202,7 +202,7 @@ fn report(details: &Details<'_>, class: Class, errors: &Errors<'_>) -> Option<Di
     ];
     Some(
         Diagnosis::new(severity, check, what, "client errors")
-            .shown_by_all(lines.into_iter().flatten())
+            .with_all_evidence(lines.into_iter().flatten())
             .advise(advice),
     )
 }

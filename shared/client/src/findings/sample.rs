@@ -31,7 +31,7 @@ fn peer(number: u64) -> PeerStatus {
 }
 
 fn node(number: u64) -> NodeFacts {
-    let told = SelfReport {
+    let report = SelfReport {
         program: Some(Program::this()),
         state_version: Some(7),
         uptime_ms: 3_600_000,
@@ -53,7 +53,7 @@ fn node(number: u64) -> NodeFacts {
         status: Status::Active,
         replicas: 6,
         ideal_millireplicas: 6000,
-        told: Ok(Box::new(told)),
+        told: Ok(Box::new(report)),
         background: Background::default(),
     }
 }
@@ -108,14 +108,14 @@ pub(super) fn operation() -> Operation {
 }
 
 /// The report of a node. Numbers start at 1.
-pub(super) fn told(facts: &mut Facts, number: usize) -> &mut SelfReport {
+pub(super) fn report_mut(facts: &mut Facts, number: usize) -> &mut SelfReport {
     facts.nodes[number - 1].told.as_mut().unwrap()
 }
 
 /// Makes a node unreachable for the observer and all its peers.
-pub(super) fn dies(facts: &mut Facts, number: usize) {
+pub(super) fn kill_node(facts: &mut Facts, number: usize) {
     facts.nodes[number - 1].told = Err("no answer".into());
-    let peers = facts.nodes.iter_mut().flat_map(|node| &mut node.told).flat_map(|told| &mut told.peers);
+    let peers = facts.nodes.iter_mut().flat_map(|node| &mut node.told).flat_map(|report| &mut report.peers);
     peers.filter(|peer| peer.node.0 == number as u64).for_each(|peer| peer.liveness = Liveness::Down);
 }
 
@@ -138,7 +138,7 @@ pub(super) fn none(facts: &Facts, code: &str) -> bool {
 }
 
 /// Severity, node and command of the only finding of that code.
-pub(super) fn gist(facts: &Facts, code: &str) -> (Severity, Option<String>, String) {
+pub(super) fn summary_of(facts: &Facts, code: &str) -> (Severity, Option<String>, String) {
     let Diagnosis { severity, node, command, .. } = only(facts, code);
     (severity, node, command)
 }

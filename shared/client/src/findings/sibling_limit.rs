@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use shared::id::Name;
 use shared::wire::conflict::{Cause, Conflict};
 
-use super::{Check, Diagnosis, Facts, Risk, Severity, Step, count, typed};
+use super::{Check, Diagnosis, Facts, Risk, Severity, Step, count, key_argument};
 
 /// A key is reported at half its sibling limit, but not below this count.
 const SIBLINGS_LEAST: u32 = 8;
@@ -23,8 +23,11 @@ fn near_limit<'a>(facts: &'a Facts, conflict: &'a Conflict) -> Option<(&'a Confl
 
 /// Reports the bucket of the worst key, and counts the keys of other buckets.
 pub(super) fn check(facts: &Facts) -> Option<Diagnosis> {
-    let lists =
-        || facts.told().filter_map(|(_, told)| Some((&told.vitals.as_ref()?.crowded, told.store.conflicts)));
+    let lists = || {
+        facts
+            .told()
+            .filter_map(|(_, report)| Some((&report.vitals.as_ref()?.crowded, report.store.conflicts)))
+    };
     let keys = || lists().flat_map(|(list, _)| list).filter_map(|conflict| near_limit(facts, conflict));
     let (worst, bucket, limit) = keys().max_by_key(|(conflict, _, limit)| {
         (u64::from(conflict.note.siblings) * 1000 / u64::from(*limit), conflict.key.as_bytes())
@@ -50,10 +53,10 @@ pub(super) fn check(facts: &Facts) -> Option<Diagnosis> {
         });
         let at_least = if is_truncated { "at least " } else { "" };
         finding(format!("{at_least}{} keys in {bucket} are at or near the sibling limit{effect}", here.len()))
-            .shown_by(example)
+            .with_evidence(example)
     };
     let resolve = "conflict resolve --from sibling-keys.jsonl --from-format jsonl";
-    finding.steps = match typed(worst.key.as_bytes()).filter(|_| here.len() == 1) {
+    finding.steps = match key_argument(worst.key.as_bytes()).filter(|_| here.len() == 1) {
         Some(key) => vec![
             Step::Ctl(format!("get {key} --bucket {bucket} --all -o json >> siblings.json")),
             Step::Ctl(format!("conflict resolve {key} --bucket {bucket} --newest")),
@@ -74,5 +77,11 @@ pub(super) fn check(facts: &Facts) -> Option<Diagnosis> {
         _ => "clients write it concurrently without merging",
     };
     let advice = "make clients write with the context they read; these commands save all siblings and keep the newest (use --with to merge instead)";
-    Some(finding.since(Some(worst.note.since_ms)).shown_by(cause).shown_by_all(others).advise(advice))
+    Some(
+        finding
+            .since(Some(worst.note.since_ms))
+            .with_evidence(cause)
+            .with_all_evidence(others)
+            .advise(advice),
+    )
 }

@@ -27,7 +27,7 @@ struct Slowest<'a> {
 }
 
 /// Must run after the check of the cluster's p99.
-pub(super) fn look(details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
+pub(super) fn run_checks(details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
     let threshold_ms = details.criteria.objective_ms;
     if findings.iter().any(|finding| finding.code == Check::Objective) {
         if let Some(slowest) = slowest(details, threshold_ms, 1, 0) {

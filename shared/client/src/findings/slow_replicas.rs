@@ -22,7 +22,7 @@ struct Median {
 
 type Answers = fn(&PeerSample) -> &AnswerSample;
 
-pub(super) fn look(facts: &Facts, topology: &Topology, findings: &mut Vec<Diagnosis>) {
+pub(super) fn run_checks(facts: &Facts, topology: &Topology, findings: &mut Vec<Diagnosis>) {
     let kinds: [(&str, Answers); 2] = [("gets", |peer| &peer.gets), ("puts", |peer| &peer.puts)];
     for (requests, answers) in kinds {
         let medians = medians(facts, topology, answers);
@@ -30,7 +30,7 @@ pub(super) fn look(facts: &Facts, topology: &Topology, findings: &mut Vec<Diagno
             medians.iter().filter_map(|median| Some((median, exceeded(facts, topology, median, &medians)?)));
         let Some((slowest, usual_us)) = slow.max_by_key(|(median, _)| median.us) else { continue };
         let Some((node, _)) =
-            facts.told().find(|(node, told)| node.node == slowest.node && !is_explained(facts, told))
+            facts.told().find(|(node, report)| node.node == slowest.node && !is_explained(facts, report))
         else {
             continue;
         };
@@ -39,7 +39,7 @@ pub(super) fn look(facts: &Facts, topology: &Topology, findings: &mut Vec<Diagno
         findings.push(
             Diagnosis::new(Severity::Warning, Check::SlowReplica, what, "latency --by replica")
                 .of(&node.name)
-                .shown_by(format!(
+                .with_evidence(format!(
                     "median {}, compared with {} on its peers{net}",
                     ms(slowest.us),
                     ms(usual_us)
@@ -52,8 +52,8 @@ pub(super) fn look(facts: &Facts, topology: &Topology, findings: &mut Vec<Diagno
 /// Leaves out responses from other zones whose distance is unknown.
 fn medians(facts: &Facts, topology: &Topology, answers: Answers) -> Vec<Median> {
     let mut replicas = BTreeMap::<NodeId, (Histogram, u64)>::new();
-    for (coordinator, told) in facts.told() {
-        for peer in told.recent.sum.peers.iter().filter(|peer| !answers(peer).latencies.is_empty()) {
+    for (coordinator, report) in facts.told() {
+        for peer in report.recent.sum.peers.iter().filter(|peer| !answers(peer).latencies.is_empty()) {
             let Some(net) = topology.without_distance(coordinator.node, peer.node, &answers(peer).latencies)
             else {
                 continue;
@@ -95,9 +95,9 @@ fn exceeded(facts: &Facts, topology: &Topology, replica: &Median, all: &[Median]
 }
 
 /// Whether another finding gives the reason.
-fn is_explained(facts: &Facts, told: &SelfReport) -> bool {
-    told.began_ms(EpisodeKind::SlowDisk).is_some()
+fn is_explained(facts: &Facts, report: &SelfReport) -> bool {
+    report.began_ms(EpisodeKind::SlowDisk).is_some()
         || [EpisodeKind::SlowDisk, EpisodeKind::Standstill]
             .iter()
-            .any(|kind| told.has_just_had(*kind, facts.now_ms))
+            .any(|kind| report.ended_recently(*kind, facts.now_ms))
 }

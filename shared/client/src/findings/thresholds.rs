@@ -182,9 +182,9 @@ impl Knob {
     }
 
     /// Parses an override for this threshold.
-    fn adjusted(&'static self, text: &str) -> Result<Adjustment, NotAThreshold> {
-        let wrong = |reason| NotAThreshold::Value { name: self.name, text: text.to_owned(), reason };
-        Ok(Adjustment { knob: self, value: self.unit.parse(text).map_err(wrong)? })
+    fn parse_override(&'static self, text: &str) -> Result<Adjustment, NotAThreshold> {
+        let invalid = |reason| NotAThreshold::Value { name: self.name, text: text.to_owned(), reason };
+        Ok(Adjustment { knob: self, value: self.unit.parse(text).map_err(invalid)? })
     }
 }
 
@@ -192,7 +192,7 @@ impl Knob {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotAThreshold {
     /// No threshold has this name.
-    #[error("unknown threshold `{name}`{}", meant(.near.as_deref()))]
+    #[error("unknown threshold `{name}`{}", suggestion(.near.as_deref()))]
     Unknown {
         /// The name as given.
         name: String,
@@ -214,7 +214,7 @@ pub enum NotAThreshold {
     NoPair(String),
 }
 
-fn meant(near: Option<&str>) -> String {
+fn suggestion(near: Option<&str>) -> String {
     near.map_or_else(String::new, |near| format!("; did you mean {near}?"))
 }
 
@@ -233,7 +233,7 @@ impl FromStr for Adjustment {
     /// Parses `NAME=VALUE`, such as `hints-age=10m`.
     fn from_str(text: &str) -> Result<Self, NotAThreshold> {
         let (name, value) = text.split_once('=').ok_or_else(|| NotAThreshold::NoPair(text.to_owned()))?;
-        Knob::named(name.trim())?.adjusted(value.trim())
+        Knob::named(name.trim())?.parse_override(value.trim())
     }
 }
 
@@ -329,7 +329,7 @@ impl Visitor<'_> for ValueSeed {
     }
 
     fn visit_str<E: serde::de::Error>(self, text: &str) -> Result<Adjustment, E> {
-        self.0.adjusted(text).map_err(E::custom)
+        self.0.parse_override(text).map_err(E::custom)
     }
 
     fn visit_i64<E: serde::de::Error>(self, number: i64) -> Result<Adjustment, E> {
@@ -349,12 +349,12 @@ impl Visitor<'_> for ValueSeed {
 mod tests {
     use super::*;
 
-    fn adjusted(text: &str) -> Result<u64, String> {
-        text.parse::<Adjustment>().map(|one| one.value).map_err(|wrong| wrong.to_string())
+    fn parse_override(text: &str) -> Result<u64, String> {
+        text.parse::<Adjustment>().map(|one| one.value).map_err(|invalid| invalid.to_string())
     }
 
     #[test]
-    fn every_threshold_has_a_name_of_its_own_and_its_default() {
+    fn thresholds_have_unique_names_and_valid_defaults() {
         let defaults = Criteria::default();
         for knob in Criteria::KNOBS {
             assert_eq!(defaults.get(knob.name), Some(knob.default), "{}", knob.name);
@@ -368,19 +368,19 @@ mod tests {
     }
 
     #[test]
-    fn an_adjustment_is_a_name_and_a_value_in_its_unit() {
-        assert_eq!(adjusted("hints-age=1s"), Ok(1_000));
-        assert_eq!(adjusted("skew-least = 1MiB"), Ok(1 << 20));
+    fn parses_overrides() {
+        assert_eq!(parse_override("hints-age=1s"), Ok(1_000));
+        assert_eq!(parse_override("skew-least = 1MiB"), Ok(1 << 20));
         assert_eq!(
-            adjusted("hint-age=1s").unwrap_err(),
+            parse_override("hint-age=1s").unwrap_err(),
             "unknown threshold `hint-age`; did you mean hints-age?"
         );
         assert_eq!(
-            adjusted("hints-age=10").unwrap_err(),
+            parse_override("hints-age=10").unwrap_err(),
             "invalid value `10` for hints-age: expected a duration such as 500ms, 30s, 10m, 12h or 7d"
         );
         assert_eq!(
-            adjusted("hints-age").unwrap_err(),
+            parse_override("hints-age").unwrap_err(),
             "`hints-age` is not NAME=VALUE, such as hints-age=10m"
         );
         let wanted: Adjustments =
@@ -390,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_of_a_file_is_read_and_written_back() {
+    fn overrides_round_trip_through_toml() {
         let read = |text: &str| {
             toml::from_str::<Adjustments>(text).map_err(|error| (error.span(), error.message().to_owned()))
         };
@@ -402,8 +402,11 @@ mod tests {
             (span.unwrap().start, unknown.as_str()),
             (13, "unknown threshold `hot-rats`; did you mean hot-rate?")
         );
-        let (span, wrong) = read("late = true\n").unwrap_err();
+        let (span, invalid) = read("late = true\n").unwrap_err();
         assert_eq!(span.unwrap().start, 7);
-        assert!(wrong.contains("expected a duration such as") && wrong.ends_with("for late"), "{wrong}");
+        assert!(
+            invalid.contains("expected a duration such as") && invalid.ends_with("for late"),
+            "{invalid}"
+        );
     }
 }

@@ -89,12 +89,12 @@ fn whole(text: &str) -> Option<u64> {
 
 /// Parses `1.3` as 1300. Rejects more than three decimal places.
 fn thousandths(text: &str) -> Option<u64> {
-    let (before, behind) = text.split_once('.').unwrap_or((text, "0"));
-    if before.is_empty() || behind.is_empty() || behind.len() > 3 {
+    let (integer, fraction) = text.split_once('.').unwrap_or((text, "0"));
+    if integer.is_empty() || fraction.is_empty() || fraction.len() > 3 {
         return None;
     }
-    let behind = whole(&format!("{behind:0<3}"))?;
-    whole(before)?.checked_mul(1_000)?.checked_add(behind)
+    let fraction = whole(&format!("{fraction:0<3}"))?;
+    whole(integer)?.checked_mul(1_000)?.checked_add(fraction)
 }
 
 /// Formats a value in the largest unit that divides it exactly.
@@ -108,12 +108,12 @@ fn largest(value: u64, units: &[(&str, u64)]) -> String {
 
 /// Formats `value / parts` as a decimal without trailing zeros.
 fn decimal(value: u64, parts: u64) -> String {
-    let (before, behind) = (value / parts, value % parts);
-    if behind == 0 {
-        return before.to_string();
+    let (integer, fraction) = (value / parts, value % parts);
+    if fraction == 0 {
+        return integer.to_string();
     }
     let width = usize::try_from(parts.ilog10()).unwrap_or(0);
-    format!("{before}.{}", format!("{behind:0width$}").trim_end_matches('0'))
+    format!("{integer}.{}", format!("{fraction:0width$}").trim_end_matches('0'))
 }
 
 #[cfg(test)]
@@ -121,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_typed_is_a_number_with_its_unit() {
+    fn parses_values_with_units() {
         for (unit, text, value) in [
             (Unit::Time, "500ms", 500),
             (Unit::Time, "1h30m", 5_400_000),
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_another_unit_or_none_is_refused() {
+    fn rejects_wrong_or_missing_unit() {
         for (unit, texts) in [
             (Unit::Time, &["", "10", "s", "-1s", "1 parsec", "1us", "99999999999999999999d"][..]),
             (Unit::Bytes, &["", "64x", "MiB"][..]),
@@ -158,13 +158,13 @@ mod tests {
     }
 
     #[test]
-    fn what_may_mean_two_things_is_refused_with_both() {
+    fn rejects_ambiguous_units() {
         assert!(Unit::Time.parse("5M").unwrap_err().contains("is ambiguous"));
         assert!(Unit::Bytes.parse("64mb").unwrap_err().contains("bits or bytes"));
     }
 
     #[test]
-    fn what_is_shown_can_be_typed() {
+    fn formatted_values_parse_back() {
         for (unit, value, text) in [
             (Unit::Time, 90_000, "90s"),
             (Unit::Time, 0, "0"),

@@ -54,7 +54,7 @@ impl Viewpoint {
                 revoked: None,
             })
         };
-        let believed = files::read_pem(&profile.ca).ok().and_then(|pem| Believed::all_in(&pem).ok());
+        let trusted = files::read_pem(&profile.ca).ok().and_then(|pem| Believed::all_in(&pem).ok());
         let authority = |authority: Believed| AuthorityFacts {
             name: authority.name,
             file: profile.ca.clone(),
@@ -67,7 +67,7 @@ impl Viewpoint {
             utc_offset_s,
             authority_dir: folders.find(|folder| folder.join("ca.key").exists()).map(Path::to_owned),
             certificates: roles.into_iter().filter_map(own).collect(),
-            authorities: believed.unwrap_or_default().into_iter().map(authority).collect(),
+            authorities: trusted.unwrap_or_default().into_iter().map(authority).collect(),
             issued: issued(),
             last_seen: Vec::new(),
         }

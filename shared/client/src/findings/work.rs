@@ -5,12 +5,12 @@ use shared::wire::plan::Change;
 use shared::wire::repair::TaskKind;
 
 use super::facts::Facts;
-use super::{Check, Details, Diagnosis, Risk, Severity, count, few};
+use super::{Check, Details, Diagnosis, Risk, Severity, abbreviate, count};
 
 /// An operation that advanced this recently is not stalled, even if a node is down.
 const STEP_MS: u64 = 3_000;
 
-pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
+pub(super) fn run_checks(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>) {
     operation(facts, details, findings);
     if !is_moving(facts) {
         transfers(facts, findings);
@@ -18,10 +18,10 @@ pub(super) fn look(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diag
     let replicas = details.replication.and_then(|report| report.staged.as_ref());
     let staged = changes(replicas.map(|staged| (facts.quorum.n(), staged.replicas)), &facts.staged);
     if !staged.is_empty() {
-        let what = format!("staged: {}", few(&staged));
+        let what = format!("staged: {}", abbreviate(&staged));
         findings.push(
             Diagnosis::new(Severity::Note, Check::Staged, what, "plan show")
-                .shown_by("no data moves until `plan commit`"),
+                .with_evidence("no data moves until `plan commit`"),
         );
     }
     repairs(facts, findings);
@@ -41,8 +41,8 @@ fn operation(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>
         let what = format!("transfers are paused, blocking operation {}", operation.id);
         findings.push(
             Diagnosis::new(Severity::Warning, Check::Paused, what, "transfer resume")
-                .shown_by(done(operation))
-                .mends(Risk::Reversible("data starts moving again; undo with `transfer pause`")),
+                .with_evidence(done(operation))
+                .with_fix(Risk::Reversible("data starts moving again; undo with `transfer pause`")),
         );
     } else if let Some(why) = operation.stalled.as_ref().filter(|_| !is_moving(facts)) {
         findings.push(
@@ -52,9 +52,9 @@ fn operation(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>
                 format!("operation {} is stalled", operation.id),
                 format!("op show {}", operation.id),
             )
-            .shown_by(why)
+            .with_evidence(why)
             .since(stepped_ms(facts))
-            .shown_by(done(operation)),
+            .with_evidence(done(operation)),
         );
     } else {
         let (id, permille) = (operation.id, operation.done_permille().unwrap_or(0));
@@ -63,25 +63,26 @@ fn operation(facts: &Facts, details: &Details<'_>, findings: &mut Vec<Diagnosis>
         let replicas = details.replication.and_then(|report| report.operations.get(&id));
         let mut parts = changes(replicas.map(|change| (change.from, change.to)), &operation.changes);
         if !parts.is_empty() {
-            parts = vec![few(&parts)];
+            parts = vec![abbreviate(&parts)];
         }
         parts.push(format!("{}.{}%", permille / 10, permille % 10));
         let what = format!("operation {id} {state}: {}", parts.join(", "));
         let finding = Diagnosis::new(Severity::Note, Check::Operation, what, format!("op wait {id}"));
-        findings.push(finding.since(Some(operation.started_ms)).shown_by(done(operation)));
+        findings.push(finding.since(Some(operation.started_ms)).with_evidence(done(operation)));
     }
 }
 
 /// The time of the operation's last step. Each step creates a metadata version.
 fn stepped_ms(facts: &Facts) -> Option<u64> {
-    facts.told().filter_map(|(_, told)| Some(told.vitals.as_ref()?.adopted_ms)).max()
+    facts.told().filter_map(|(_, report)| Some(report.vitals.as_ref()?.adopted_ms)).max()
 }
 
 fn is_moving(facts: &Facts) -> bool {
     // A node that has just recovered gets the same grace period.
-    let returns = facts.told().flat_map(|(_, told)| told.episodes()).filter_map(|episode| episode.until_ms);
+    let returns =
+        facts.told().flat_map(|(_, report)| report.episodes()).filter_map(|episode| episode.until_ms);
     returns.chain(stepped_ms(facts)).any(|at_ms| facts.now_ms.saturating_sub(at_ms) < STEP_MS)
-        || facts.told().any(|(_, told)| told.recent.sum.counters.transferred_records > 0)
+        || facts.told().any(|(_, report)| report.recent.sum.counters.transferred_records > 0)
 }
 
 fn done(operation: &Operation) -> String {
@@ -89,7 +90,7 @@ fn done(operation: &Operation) -> String {
 }
 
 fn transfers(facts: &Facts, findings: &mut Vec<Diagnosis>) {
-    let stalled = facts.told().flat_map(|(node, told)| told.transfers.iter().map(move |one| (node, one)));
+    let stalled = facts.told().flat_map(|(node, report)| report.transfers.iter().map(move |one| (node, one)));
     let stalled: Vec<_> = stalled
         .filter_map(|(node, transfer)| match &transfer.stage {
             TransferStage::Stalled { reason } => Some((node, transfer, reason)),
@@ -108,14 +109,14 @@ fn transfers(facts: &Facts, findings: &mut Vec<Diagnosis>) {
             format!("{} stalled", count(stalled.len() as u64, "transfer")),
             "transfer list",
         )
-        .shown_by(few(&places))
-        .shown_by(reason.as_str()),
+        .with_evidence(abbreviate(&places))
+        .with_evidence(reason.as_str()),
     );
 }
 
 fn repairs(facts: &Facts, findings: &mut Vec<Diagnosis>) {
-    for (node, told) in facts.told() {
-        let tasks = told.repair.iter().flat_map(|repair| &repair.tasks);
+    for (node, report) in facts.told() {
+        let tasks = report.repair.iter().flat_map(|repair| &repair.tasks);
         for task in tasks.filter(|task| task.ended_ms.is_none()) {
             let Some(why) = &task.stalled else { continue };
             let what = match task.kind {
@@ -130,8 +131,8 @@ fn repairs(facts: &Facts, findings: &mut Vec<Diagnosis>) {
                     "repair status",
                 )
                 .of(&node.name)
-                .shown_by(why)
-                .shown_by(format!("{} of {} done", task.done, task.total)),
+                .with_evidence(why)
+                .with_evidence(format!("{} of {} done", task.done, task.total)),
             );
         }
     }
@@ -144,11 +145,11 @@ mod tests {
     use shared::wire::operation::{Operation, OperationState, Transfer};
     use shared::wire::repair::{RepairStatus, Scope, Task};
 
-    use super::super::sample::{facts, gist, none, only, operation, told};
+    use super::super::sample::{facts, none, only, operation, report_mut, summary_of};
     use super::*;
 
     #[test]
-    fn an_operation_that_stalls_or_waits_for_paused_transfers_is_said() {
+    fn reports_stalled_or_paused_operation() {
         let mut facts = facts();
         facts.operation = Some(operation());
         assert!(none(&facts, "stalled"));
@@ -157,16 +158,16 @@ mod tests {
         assert_eq!(stalled.command, "op show 0000000000000001");
         assert_eq!(stalled.evidence, ["node-3 is down", "2 of 8 partitions handed off"]);
         facts.is_paused = true;
-        assert_eq!(gist(&facts, "paused").2, "transfer resume");
+        assert_eq!(summary_of(&facts, "paused").2, "transfer resume");
         assert!(none(&facts, "stalled"), "that it is paused says why");
         facts.operation.as_mut().unwrap().state = OperationState::Done;
         assert!(none(&facts, "paused") && none(&facts, "stalled"));
     }
 
     #[test]
-    fn transfers_and_repairs_that_stall_are_said_with_the_reason() {
+    fn reports_stalled_transfers_and_repairs() {
         let mut facts = facts();
-        told(&mut facts, 2).transfers = vec![Transfer {
+        report_mut(&mut facts, 2).transfers = vec![Transfer {
             partition: PartitionId(3),
             operation: OperationId(1),
             source: Some(NodeId(1)),
@@ -191,7 +192,8 @@ mod tests {
             leaves_mended: 0,
             stalled: Some("node-4 is down".into()),
         };
-        told(&mut facts, 3).repair = Some(RepairStatus { tasks: vec![task], ..RepairStatus::default() });
+        report_mut(&mut facts, 3).repair =
+            Some(RepairStatus { tasks: vec![task], ..RepairStatus::default() });
         let transfer = only(&facts, "stalled-transfer");
         assert_eq!(transfer.evidence, ["partition 3 on node-2", "node-1 does not answer"]);
         let repair = only(&facts, "stalled-repair");

@@ -14,14 +14,14 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::page::is_transient;
-use crate::client::{Client, strange};
+use crate::client::{Client, unexpected_response};
 use crate::error::ClientError;
 use crate::request::call::{Completed, failed};
 use crate::request::route::{self, Candidate};
 
-/// After a partition with at most this many keys, the next `PARTITIONS_AT_ONCE` are listed in parallel.
+/// After a partition with at most this many keys, the next `CONCURRENT_PARTITIONS` are listed in parallel.
 const SMALL_PARTITION_KEYS: usize = 1_024;
-const PARTITIONS_AT_ONCE: usize = 32;
+const CONCURRENT_PARTITIONS: usize = 32;
 
 /// Keys, and the last token that they cover.
 type Covered = (Vec<Key>, Token);
@@ -37,7 +37,7 @@ impl Client {
         if keys.len() <= SMALL_PARTITION_KEYS && until == partitions.last_token(first) {
             let mut tasks = JoinSet::new();
             for partition in
-                (first.0 + 1..=partitions.of(scan.last).0).take(PARTITIONS_AT_ONCE).map(PartitionId)
+                (first.0 + 1..=partitions.of(scan.last).0).take(CONCURRENT_PARTITIONS).map(PartitionId)
             {
                 let listing = list(partition);
                 tasks.spawn(async move { (partition, listing.await) });
@@ -64,7 +64,7 @@ impl Client {
     ) -> Result<Covered, ClientError> {
         let map = self.map();
         let needed = scan.r.or_else(|| map.buckets.get(&scan.bucket)?.r).unwrap_or(map.quorum.r());
-        let owners = self.worth_asking(route::owners(&map, partition), partition)?.into_iter();
+        let owners = self.skip_timed_out(route::owners(&map, partition), partition)?.into_iter();
         let mut tasks: JoinSet<_> =
             owners.map(|owner| self.clone().page_of(owner, scan.clone(), partition, deadline)).collect();
         let (mut union, mut until, mut reached, mut uncompared) = (BTreeMap::new(), scan.last, 0, 0);
@@ -102,7 +102,7 @@ impl Client {
             let verb = Verb::Keys(Keys { bucket, partition, after, limit: KEYS_PAGE_MAX });
             let page = match self.ask_any(vec![owner.clone()], verb, deadline).await? {
                 Completed { answer: Answer::Keys(page), .. } => page,
-                other => return Err(strange(&other)),
+                other => return Err(unexpected_response(&other)),
             };
             match page.next.as_ref().map(|key| Token::of(bucket, key)) {
                 Some(end) if end < scan.first => after = page.next,

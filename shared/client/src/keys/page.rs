@@ -9,13 +9,13 @@ use shared::wire::rpc::{Answer, Verb};
 use shared::wire::scan::{Scan, ScanPage};
 use tokio::time::{Instant, sleep};
 
-use crate::client::{Client, strange};
+use crate::client::{Client, unexpected_response};
 use crate::error::{ClientError, Trouble};
 use crate::request::call::{Completed, failed};
 use crate::request::route::Candidate;
 
-/// How long the entries of a [`ScanMemory`] stay valid.
-const REMEMBERED_FOR: Duration = Duration::from_secs(10);
+/// How long the entries of a [`ScanCache`] stay valid.
+const CACHE_TTL: Duration = Duration::from_secs(10);
 
 /// The longest pause between two attempts.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
@@ -23,14 +23,14 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 /// Cluster conditions that a scan has detected, cached so that it need not rediscover them for every
 /// partition.
 #[derive(Debug, Default)]
-pub(crate) struct ScanMemory {
+pub(crate) struct ScanCache {
     /// A page failed despite retries. Later pages then get one attempt, and skip the nodes that timed out.
     outage: Recent,
     /// Only nodes before protocol 3 could list.
     legacy: Recent,
 }
 
-impl ScanMemory {
+impl ScanCache {
     pub(super) fn has_only_old_nodes(&self) -> bool {
         self.legacy.holds()
     }
@@ -45,7 +45,7 @@ impl Recent {
     }
 
     fn holds(&self) -> bool {
-        self.lock().is_some_and(|at| at.elapsed() < REMEMBERED_FOR)
+        self.lock().is_some_and(|at| at.elapsed() < CACHE_TTL)
     }
 
     fn lock(&self) -> MutexGuard<'_, Option<Instant>> {
@@ -106,8 +106,8 @@ impl Client {
             {
                 Ok(page)
             }
-            Ok(other) => Err(strange(&other)),
-            Err(error) if met_old_node(&error) => {
+            Ok(other) => Err(unexpected_response(&other)),
+            Err(error) if hit_old_node(&error) => {
                 // A silent node may have used up the first deadline.
                 self.legacy_page(scan, self.deadline(timeout)).await.inspect(|_| legacy.note())
             }
@@ -119,7 +119,7 @@ impl Client {
     pub(super) fn coordinators(&self, first: Token) -> Result<Vec<Candidate>, ClientError> {
         let map = self.map();
         let partition = map.partitions.of(first);
-        let mut nodes = self.worth_asking(self.candidates(&map, partition), partition)?;
+        let mut nodes = self.skip_timed_out(self.candidates(&map, partition), partition)?;
         // Any node can coordinate, so an expected failure need not wait for those that were unreachable.
         let is_healthy = |node: &Candidate| !self.dispatcher().detector.suspects(node.address);
         if self.dispatcher().scans.outage.holds() && nodes.iter().any(is_healthy) {
@@ -129,14 +129,14 @@ impl Client {
     }
 
     /// During an outage, removes the nodes on which a scan has just timed out.
-    pub(super) fn worth_asking(
+    pub(super) fn skip_timed_out(
         &self,
         mut nodes: Vec<Candidate>,
         partition: PartitionId,
     ) -> Result<Vec<Candidate>, ClientError> {
         let (dispatcher, now) = (self.dispatcher(), Instant::now());
         if dispatcher.scans.outage.holds() {
-            nodes.retain(|node| !dispatcher.detector.is_given_up(node.address, now));
+            nodes.retain(|node| !dispatcher.detector.has_scan_timeout(node.address, now));
         }
         if nodes.is_empty() {
             Err(failed(Failure::PartitionUnreachable { partition: partition.0 }))
@@ -158,7 +158,7 @@ pub(super) fn is_transient(error: &ClientError) -> bool {
 }
 
 /// Whether a node was too old for the request, which is the only reason for refusing a scan.
-pub(super) fn met_old_node(error: &ClientError) -> bool {
+pub(super) fn hit_old_node(error: &ClientError) -> bool {
     let ClientError::Failed { attempts, .. } = error else { return false };
     attempts.0.iter().any(|attempt| matches!(attempt.trouble, Trouble::Failure(Failure::Refused { .. })))
 }

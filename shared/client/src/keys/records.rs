@@ -12,8 +12,8 @@ use shared::wire::rpc::{Answer, Verb};
 use shared::wire::scan::{Digest, RecordPage, RecordScan, Scan, ScannedRecord};
 use tokio::time::Instant;
 
-use super::page::met_old_node;
-use crate::client::{Client, call, strange};
+use super::page::hit_old_node;
+use crate::client::{Client, call, unexpected_response};
 use crate::error::ClientError;
 use crate::options::GetOptions;
 use crate::request::call::{Call, Completed};
@@ -113,8 +113,8 @@ impl RecordCursor {
             {
                 Ok(Some(page))
             }
-            Ok(other) => Err(strange(&other)),
-            Err(error) if met_old_node(&error) => Ok(None),
+            Ok(other) => Err(unexpected_response(&other)),
+            Err(error) if hit_old_node(&error) => Ok(None),
             Err(error) => Err(error),
         }
     }
@@ -175,8 +175,8 @@ impl Client {
                 .await
             {
                 Ok(Completed { answer: Answer::Digests(page), .. }) => page,
-                Ok(other) => return Err(strange(&other)),
-                Err(error) if met_old_node(&error) => break,
+                Ok(other) => return Err(unexpected_response(&other)),
+                Err(error) if hit_old_node(&error) => break,
                 Err(error) => return Err(error),
             };
             digests.extend(page.digests);

@@ -7,12 +7,13 @@ use toml_edit::{Array, Document, DocumentMut, InlineTable, Item, Table, TableLik
 
 use super::{Contents, Pair, Profile};
 
-const MARK: &str = "\u{feff}";
+const BOM: &str = "\u{feff}";
 
 /// Applies the differences between `before` and `after` to the file's text.
-pub(super) fn changed(text: &str, before: &Contents, after: &Contents) -> Result<String, TomlError> {
+pub(super) fn apply_changes(text: &str, before: &Contents, after: &Contents) -> Result<String, TomlError> {
     let is_gone = before.current.is_some() && after.current.is_none();
-    let mut document: DocumentMut = if is_gone { without(text, "current")?.parse()? } else { text.parse()? };
+    let mut document: DocumentMut =
+        if is_gone { remove_line(text, "current")?.parse()? } else { text.parse()? };
     if let Some(name) = after.current.as_ref().filter(|_| before.current != after.current) {
         set(document.as_table_mut(), "current", name.as_str().into());
     }
@@ -48,14 +49,14 @@ pub(super) fn changed(text: &str, before: &Contents, after: &Contents) -> Result
 
 /// Removes a key's line from the text. Removing it from the parsed document would also drop the comments
 /// above it.
-fn without(text: &str, key: &str) -> Result<String, TomlError> {
+fn remove_line(text: &str, key: &str) -> Result<String, TomlError> {
     let document = Document::parse(text)?;
     let place = document.get_key_value(key).and_then(|(key, _)| key.span()).map(|span| span.start);
     let Some((before, line)) = place.and_then(|place| text.split_at_checked(place)) else {
         return Ok(text.to_owned());
     };
-    let behind = line.split_once('\n').map_or("", |(_, behind)| behind);
-    Ok([before, behind].concat())
+    let after = line.split_once('\n').map_or("", |(_, after)| after);
+    Ok([before, after].concat())
 }
 
 /// Writes only the fields that changed.
@@ -89,9 +90,9 @@ fn write_pair(table: &mut dyn TableLike, key: &str, pair: &Pair) {
     if table.get(key).is_none() {
         table.insert(key, Item::Value(Value::InlineTable(InlineTable::new())));
     }
-    if let Some(there) = table.get_mut(key).and_then(Item::as_table_like_mut) {
-        set(there, "cert", path(&pair.cert));
-        set(there, "key", path(&pair.key));
+    if let Some(existing) = table.get_mut(key).and_then(Item::as_table_like_mut) {
+        set(existing, "cert", path(&pair.cert));
+        set(existing, "key", path(&pair.key));
     }
 }
 
@@ -102,18 +103,18 @@ fn path(path: &Path) -> Value {
 /// Sets a value, preserving the whitespace and comments around it.
 fn set(table: &mut dyn TableLike, key: &str, mut value: Value) {
     match table.get_mut(key).and_then(Item::as_value_mut) {
-        Some(there) => {
-            *value.decor_mut() = there.decor().clone();
-            *there = value;
+        Some(existing) => {
+            *value.decor_mut() = existing.decor().clone();
+            *existing = value;
         }
         None => drop(table.insert(key, Item::Value(value))),
     }
 }
 
 /// Applies the existing file's byte order mark and line endings to `text`.
-pub(super) fn as_it_was_saved(file: &Path, text: String) -> String {
+pub(super) fn with_original_encoding(file: &Path, text: String) -> String {
     let before = fs::read(file).unwrap_or_default();
     let has_windows_line_ends = before.windows(2).any(|pair| pair == b"\r\n");
     let text = if has_windows_line_ends { text.replace('\n', "\r\n") } else { text };
-    if before.starts_with(MARK.as_bytes()) { [MARK, &text].concat() } else { text }
+    if before.starts_with(BOM.as_bytes()) { [BOM, &text].concat() } else { text }
 }

@@ -18,20 +18,20 @@ use crate::request::route::Candidate;
 use crate::settings::AttemptTimeouts;
 
 /// Subtracted from the node's timeout, so that its error arrives before the client's deadline.
-const WAY_BACK_MAX: Duration = Duration::from_millis(100);
+const RESPONSE_MARGIN_MAX: Duration = Duration::from_millis(100);
 
-pub(super) type Ended = Result<Response, Trouble>;
+pub(super) type AttemptResult = Result<Response, Trouble>;
 
 pub(super) struct InFlight {
     pub(super) candidate: Candidate,
-    pub(super) response: Pin<Box<dyn Future<Output = Ended> + Send + Sync>>,
+    pub(super) response: Pin<Box<dyn Future<Output = AttemptResult> + Send + Sync>>,
     pub(super) since: Instant,
     /// When to fail over to the next node.
     pub(super) timeouts: AttemptTimeouts,
     /// Set once the request has been sent.
     sent: Arc<OnceLock<Sent>>,
     /// The count of received packets, and when it last changed.
-    heard: Option<(u64, Instant)>,
+    received: Option<(u64, Instant)>,
 }
 
 #[derive(Debug)]
@@ -39,7 +39,7 @@ pub(super) struct Sent {
     connection: Connection,
     at: Instant,
     /// The count of packets received from the node by then.
-    heard: u64,
+    received: u64,
 }
 
 impl InFlight {
@@ -52,24 +52,24 @@ impl InFlight {
         (since, deadline): (Instant, Instant),
     ) -> Self {
         let (sent, address) = (Arc::<OnceLock<Sent>>::default(), candidate.address);
-        let response: Pin<Box<dyn Future<Output = Ended> + Send + Sync>> = match pool
+        let response: Pin<Box<dyn Future<Output = AttemptResult> + Send + Sync>> = match pool
             .standing(address, Plane::Client)
         {
             Some(connection) => Box::pin(attempt(connection, request, deadline, Arc::clone(&sent))),
             None => Box::pin(dial_and_attempt(pool.clone(), address, request, deadline, Arc::clone(&sent))),
         };
-        Self { candidate, response, since, timeouts, sent, heard: None }
+        Self { candidate, response, since, timeouts, sent, received: None }
     }
 
     /// When to try the next node. Each packet received postpones it.
     pub(super) fn failover_at(&mut self, now: Instant) -> Instant {
-        let AttemptTimeouts { to_dial, in_silence, to_answer } = self.timeouts;
-        let Some(sent) = self.sent.get() else { return self.since + to_dial };
+        let AttemptTimeouts { connect, idle, total } = self.timeouts;
+        let Some(sent) = self.sent.get() else { return self.since + connect };
         let packets = sent.connection.packets_heard();
-        let (before, at) = self.heard.unwrap_or((sent.heard, sent.at));
+        let (before, at) = self.received.unwrap_or((sent.received, sent.at));
         let at = if packets == before { at } else { now };
-        self.heard = Some((packets, at));
-        (at + in_silence).min(self.since + to_answer)
+        self.received = Some((packets, at));
+        (at + idle).min(self.since + total)
     }
 
     pub(super) fn is_sent(&self) -> bool {
@@ -85,7 +85,7 @@ pub(super) async fn dial_and_attempt(
     request: Request,
     deadline: Instant,
     sent: Arc<OnceLock<Sent>>,
-) -> Ended {
+) -> AttemptResult {
     // The task ends when the set is dropped.
     let mut task = JoinSet::new();
     task.spawn(async move {
@@ -102,14 +102,14 @@ async fn attempt(
     mut request: Request,
     deadline: Instant,
     sent: Arc<OnceLock<Sent>>,
-) -> Ended {
+) -> AttemptResult {
     let left = deadline.saturating_duration_since(Instant::now());
-    let given = left.saturating_sub(WAY_BACK_MAX.min(left / 10));
+    let given = left.saturating_sub(RESPONSE_MARGIN_MAX.min(left / 10));
     request.timeout_ms = u32::try_from(given.as_millis()).unwrap_or(u32::MAX).max(1);
     let protocol = connection.protocol();
     let request = encode_for(protocol, &request).map_err(too_old)?;
-    let heard = connection.packets_heard();
-    sent.get_or_init(|| Sent { connection: connection.clone(), at: Instant::now(), heard });
+    let received = connection.packets_heard();
+    sent.get_or_init(|| Sent { connection: connection.clone(), at: Instant::now(), received });
     let answer = connection.ask_without_deadline(request).await.map_err(Trouble::Link)?;
     decode_from(protocol, "response", &answer).map_err(|error| Trouble::Strange(error.to_string()))
 }

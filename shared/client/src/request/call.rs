@@ -25,8 +25,8 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::clock::{StampClock, now_ms};
 use crate::error::{Attempt, Attempts, ClientError, Trouble};
-use crate::keys::ScanMemory;
-use crate::request::attempt::{Ended, InFlight, dial_and_attempt, is_known_unapplied};
+use crate::keys::ScanCache;
+use crate::request::attempt::{AttemptResult, InFlight, dial_and_attempt, is_known_unapplied};
 use crate::request::distance::Distances;
 use crate::request::failure_detector::FailureDetector;
 use crate::request::latency::Latencies;
@@ -51,7 +51,7 @@ pub(crate) struct Dispatcher {
     pub(crate) distances: Arc<Distances>,
     pub(crate) settings: Settings,
     pub(crate) throttle: Throttle,
-    pub(crate) scans: ScanMemory,
+    pub(crate) scans: ScanCache,
     pub(crate) clock: StampClock,
     sent_once: Mutex<HashMap<SocketAddr, SentOnce>>,
     last_updates: Mutex<HashMap<SocketAddr, Instant>>,
@@ -96,7 +96,7 @@ pub(crate) struct Completed {
     pub(crate) state_version: u64,
     pub(crate) from: Candidate,
     /// Whether another attempt may have taken effect too.
-    pub(crate) maybe_done_elsewhere: bool,
+    pub(crate) maybe_applied_elsewhere: bool,
 }
 
 impl Dispatcher {
@@ -144,32 +144,32 @@ impl Dispatcher {
     ) -> Result<Completed, ClientError> {
         let mut state = CallState::new(self, call, self.in_order(&call.verb, candidates), deadline);
         // Start the first attempt directly, because the timer would add up to a millisecond.
-        if state.wants_another() {
-            state.ask_another();
+        if state.has_candidate() {
+            state.start_next_attempt();
         }
         // Hedge only reads: a hedged write would create two versions.
         let is_read = matches!(call.verb, Verb::Get(_));
         let now = Instant::now();
-        let late_after = is_read.then(|| self.gets.late_after(&state.candidates)).flatten();
+        let hedge_delay = is_read.then(|| self.gets.hedge_delay(&state.candidates)).flatten();
         // The estimate may reflect mostly local reads, so allow for a read that has to cross zones.
-        let late_after =
-            late_after.map(|late_after| late_after.max(self.distances.farthest() * HEDGE_ROUND_TRIPS));
-        let mut hedge_at = late_after.map(|late_after| now + late_after).filter(|at| *at < deadline);
+        let hedge_delay =
+            hedge_delay.map(|hedge_delay| hedge_delay.max(self.distances.farthest() * HEDGE_ROUND_TRIPS));
+        let mut hedge_at = hedge_delay.map(|hedge_delay| now + hedge_delay).filter(|at| *at < deadline);
         let mut timer = pin!(sleep_until(deadline));
         loop {
             let late_at = hedge_at.unwrap_or(deadline);
-            let next_at = Some(state.next_at).filter(|at| *at < late_at && state.wants_another());
+            let next_at = Some(state.next_at).filter(|at| *at < late_at && state.has_candidate());
             timer.as_mut().reset(next_at.unwrap_or(late_at));
             let step = tokio::select! {
                 biased;
-                (in_flight, went) = poll_fn(|cx| state.poll_attempts(cx)) => state.ended(in_flight, went),
+                (in_flight, result) = poll_fn(|cx| state.poll_attempts(cx)) => state.on_attempt_end(in_flight, result),
                 () = &mut timer => {
                     if next_at.is_some() {
-                        state.ask_another();
+                        state.start_next_attempt();
                     } else if hedge_at.take().is_some() {
                         state.hedge();
                     } else {
-                        state.note_silence(Instant::now());
+                        state.report_overdue(Instant::now());
                         return Err(state.give_up());
                     }
                     None
@@ -189,10 +189,10 @@ impl Dispatcher {
     }
 
     /// Records a response. A draining node is tried last from now on.
-    fn heard(&self, address: SocketAddr, is_draining: bool) {
+    fn record_response(&self, address: SocketAddr, is_draining: bool) {
         self.detector.answered(address);
         if is_draining {
-            self.detector.spare(address, Instant::now() + self.settings.spare_for);
+            self.detector.deprioritise(address, Instant::now() + self.settings.spare_for);
         }
     }
 
@@ -214,7 +214,7 @@ impl Dispatcher {
 
     /// Probes a suspected node in the background, if a probe is due.
     fn probe(&self, node: SocketAddr, now: Instant) {
-        let deadline = deadline_after(self.timeouts(Duration::MAX).to_answer);
+        let deadline = deadline_after(self.timeouts(Duration::MAX).total);
         if !self.detector.take_probe(node, now, deadline) {
             return;
         }
@@ -236,7 +236,7 @@ struct CallState<'a> {
     candidates: Vec<Candidate>,
     deadline: Instant,
     /// The candidates not yet tried in this round.
-    ahead: VecDeque<Candidate>,
+    untried: VecDeque<Candidate>,
     /// The earliest time for the next attempt.
     next_at: Instant,
     /// Starts at 1.
@@ -250,7 +250,7 @@ struct CallState<'a> {
     open_attempts: Vec<InFlight>,
     failed_attempts: Vec<Attempt>,
     /// Whether any attempt may have been applied.
-    maybe_done: bool,
+    maybe_applied: bool,
     /// The retry delay that an overloaded node requested in this round.
     overloaded: Option<Duration>,
 }
@@ -265,7 +265,7 @@ impl<'a> CallState<'a> {
         Self {
             dispatcher,
             call,
-            ahead: candidates.iter().cloned().collect(),
+            untried: candidates.iter().cloned().collect(),
             candidates,
             deadline,
             next_at: Instant::now(),
@@ -275,14 +275,14 @@ impl<'a> CallState<'a> {
             latest: None,
             open_attempts: Vec::new(),
             failed_attempts: Vec::new(),
-            maybe_done: false,
+            maybe_applied: false,
             overloaded: None,
         }
     }
 
     /// Whether a candidate remains, in this round or a later one.
-    fn wants_another(&self) -> bool {
-        !self.ahead.is_empty() || self.has_next_round() && self.to_ask_again().next().is_some()
+    fn has_candidate(&self) -> bool {
+        !self.untried.is_empty() || self.has_next_round() && self.retry_candidates().next().is_some()
     }
 
     /// Whether another round can help: some node was reachable. Under overload, retries continue until the
@@ -293,7 +293,7 @@ impl<'a> CallState<'a> {
     }
 
     /// The candidates that are reachable and have no attempt in flight.
-    fn to_ask_again(&self) -> impl Iterator<Item = &Candidate> {
+    fn retry_candidates(&self) -> impl Iterator<Item = &Candidate> {
         self.candidates.iter().filter(|candidate| {
             let is_open = || {
                 self.open_attempts.iter().any(|in_flight| in_flight.candidate.address == candidate.address)
@@ -304,9 +304,9 @@ impl<'a> CallState<'a> {
 
     /// Tries the next candidate once the latest attempt is overdue. After the last candidate, starts another
     /// round once every attempt is overdue. Overdue attempts stay open.
-    fn ask_another(&mut self) {
+    fn start_next_attempt(&mut self) {
         let now = Instant::now();
-        let (latest, between_rounds) = (self.latest, self.ahead.is_empty());
+        let (latest, between_rounds) = (self.latest, self.untried.is_empty());
         let awaited = self
             .open_attempts
             .iter_mut()
@@ -316,10 +316,10 @@ impl<'a> CallState<'a> {
             self.next_at = ends;
             return;
         }
-        self.note_silence(now);
-        let Some(candidate) = self.ahead.pop_front() else { return self.next_round(now) };
+        self.report_overdue(now);
+        let Some(candidate) = self.untried.pop_front() else { return self.next_round(now) };
         let timeouts = self.dispatcher.timeouts(self.deadline.saturating_duration_since(now));
-        self.next_at = now + timeouts.to_dial.min(timeouts.in_silence);
+        self.next_at = now + timeouts.connect.min(timeouts.idle);
         let (pool, request) = (&self.dispatcher.pool, self.request_for(candidate.address));
         self.latest = Some(candidate.address);
         self.open_attempts.push(InFlight::start(pool, candidate, request, timeouts, (now, self.deadline)));
@@ -335,10 +335,10 @@ impl<'a> CallState<'a> {
     }
 
     /// Polls the open attempts, and removes the first that has finished.
-    fn poll_attempts(&mut self, cx: &mut Context<'_>) -> Poll<(InFlight, Ended)> {
+    fn poll_attempts(&mut self, cx: &mut Context<'_>) -> Poll<(InFlight, AttemptResult)> {
         for (at, in_flight) in self.open_attempts.iter_mut().enumerate() {
-            if let Poll::Ready(went) = in_flight.response.as_mut().poll(cx) {
-                return Poll::Ready((self.open_attempts.remove(at), went));
+            if let Poll::Ready(result) = in_flight.response.as_mut().poll(cx) {
+                return Poll::Ready((self.open_attempts.remove(at), result));
             }
         }
         Poll::Pending
@@ -347,14 +347,11 @@ impl<'a> CallState<'a> {
     /// The first node is late with a read: try the next one now.
     fn hedge(&mut self) {
         let is_first = self.failed_attempts.is_empty() && self.open_attempts.len() == 1;
-        if is_first && !self.ahead.is_empty() && self.dispatcher.gets.take_hedge() {
-            let none = AttemptTimeouts {
-                to_dial: Duration::ZERO,
-                in_silence: Duration::ZERO,
-                to_answer: Duration::ZERO,
-            };
+        if is_first && !self.untried.is_empty() && self.dispatcher.gets.take_hedge() {
+            let none =
+                AttemptTimeouts { connect: Duration::ZERO, idle: Duration::ZERO, total: Duration::ZERO };
             self.open_attempts.iter_mut().for_each(|in_flight| in_flight.timeouts = none);
-            self.ask_another();
+            self.start_next_attempt();
         }
     }
 
@@ -362,17 +359,17 @@ impl<'a> CallState<'a> {
     /// must slow down.
     fn back_off(&mut self, candidate: &Candidate, pause: Duration) {
         let (now, pause) = (Instant::now(), pause.min(OVERLOAD_PAUSE_MAX));
-        self.dispatcher.detector.spare(candidate.address, now + pause);
+        self.dispatcher.detector.deprioritise(candidate.address, now + pause);
         // Waiting for the retry delay is faster than timing out on a suspected node.
-        self.ahead.retain(|next| !self.dispatcher.detector.suspects(next.address));
-        if self.overloaded.replace(pause).is_some() || self.ahead.is_empty() {
+        self.untried.retain(|next| !self.dispatcher.detector.suspects(next.address));
+        if self.overloaded.replace(pause).is_some() || self.untried.is_empty() {
             self.dispatcher.throttle.shrink(&candidate.name, pause, now);
         }
     }
 
     /// Schedules another pass over the candidates, after a back-off.
     fn next_round(&mut self, now: Instant) {
-        self.ahead = self.to_ask_again().cloned().collect();
+        self.untried = self.retry_candidates().cloned().collect();
         self.round += 1;
         self.reached = false;
         let pause = self.dispatcher.settings.pause_before(self.round);
@@ -384,7 +381,7 @@ impl<'a> CallState<'a> {
     }
 
     /// Reports overdue attempts to the failure detector.
-    fn note_silence(&mut self, now: Instant) {
+    fn report_overdue(&mut self, now: Instant) {
         let dispatcher = self.dispatcher;
         for in_flight in &mut self.open_attempts {
             let address = in_flight.candidate.address;
@@ -395,14 +392,18 @@ impl<'a> CallState<'a> {
     }
 
     /// Handles an attempt that ended: `Some` if the call ends with it.
-    fn ended(&mut self, in_flight: InFlight, went: Ended) -> Option<Result<Completed, ClientError>> {
+    fn on_attempt_end(
+        &mut self,
+        in_flight: InFlight,
+        result: AttemptResult,
+    ) -> Option<Result<Completed, ClientError>> {
         let sent = in_flight.is_sent();
         let candidate = in_flight.candidate;
         self.reached |= sent;
-        if let Ok(response) = &went {
+        if let Ok(response) = &result {
             self.dispatcher.distances.reported(response.farthest_rtt_ms);
         }
-        match went {
+        match result {
             Ok(Response { state_version, is_draining, result: Ok(answer), wall_ms, .. }) => {
                 if let Some(wall_ms) = wall_ms {
                     self.dispatcher.clock.observe(now_ms(), wall_ms);
@@ -411,27 +412,32 @@ impl<'a> CallState<'a> {
                     let now = Instant::now();
                     latencies.add(candidate.address, now - in_flight.since, now);
                 }
-                self.dispatcher.heard(candidate.address, is_draining);
+                self.dispatcher.record_response(candidate.address, is_draining);
                 let was_alone = self.failed_attempts.is_empty() && self.open_attempts.is_empty();
                 if let Some(token) =
                     self.call.writes_at.filter(|_| was_alone && matches!(answer, Answer::Written(_)))
                 {
                     self.dispatcher.with_sent_once(candidate.address, |puts| puts.add(token, self.call.id));
                 }
-                let maybe_done_elsewhere =
-                    self.maybe_done || self.open_attempts.iter().any(InFlight::is_sent);
-                return Some(Ok(Completed { answer, state_version, from: candidate, maybe_done_elsewhere }));
+                let maybe_applied_elsewhere =
+                    self.maybe_applied || self.open_attempts.iter().any(InFlight::is_sent);
+                return Some(Ok(Completed {
+                    answer,
+                    state_version,
+                    from: candidate,
+                    maybe_applied_elsewhere,
+                }));
             }
             Ok(Response { result: Err(mut failure), state_version, is_draining, retry_after_ms, .. }) => {
                 // A node with older metadata may not have heard of the bucket yet.
                 if failure == Failure::UnknownBucket && state_version < self.call.map_version {
                     failure = Failure::QuorumNotMet { needed: 1, reached: 0, uncompared: 0 };
                 }
-                self.dispatcher.heard(candidate.address, is_draining);
+                self.dispatcher.record_response(candidate.address, is_draining);
                 if let Some(ms) = retry_after_ms {
                     self.back_off(&candidate, Duration::from_millis(ms));
                 }
-                self.maybe_done |= failure.outcome() == Outcome::Unknown;
+                self.maybe_applied |= failure.outcome() == Outcome::Unknown;
                 let is_final = !failure.is_worth_retrying();
                 self.failed_attempts
                     .push(Attempt { node: candidate.name, trouble: Trouble::Failure(failure) });
@@ -457,7 +463,7 @@ impl<'a> CallState<'a> {
             }
             Err(trouble) => {
                 self.dispatcher.detector.failed(candidate.address, Instant::now(), &self.dispatcher.settings);
-                self.maybe_done |=
+                self.maybe_applied |=
                     sent && !matches!(&trouble, Trouble::Link(error) if is_known_unapplied(error));
                 if !sent {
                     self.unreachable.insert(candidate.address);
@@ -470,7 +476,7 @@ impl<'a> CallState<'a> {
     }
 
     fn is_over(&self) -> bool {
-        self.open_attempts.is_empty() && !self.wants_another()
+        self.open_attempts.is_empty() && !self.has_candidate()
     }
 
     /// The error of a call in which no attempt succeeded.
@@ -482,26 +488,26 @@ impl<'a> CallState<'a> {
         let is_update =
             matches!(&self.call.verb, Verb::Update(update) | Verb::TraceUpdate(update) if update.may_write());
         // An attempt that is still dialling runs in its own task, and may send at this moment.
-        let mut maybe_done = self.maybe_done || (is_update && !self.open_attempts.is_empty());
+        let mut maybe_applied = self.maybe_applied || (is_update && !self.open_attempts.is_empty());
         let mut reached = false;
         for in_flight in std::mem::take(&mut self.open_attempts) {
             let sent = in_flight.is_sent();
-            maybe_done |= sent;
+            maybe_applied |= sent;
             reached |= sent;
             let trouble = Trouble::Silent(in_flight.since.elapsed());
             self.failed_attempts.push(Attempt { node: in_flight.candidate.name, trouble });
         }
         let attempts = Attempts(std::mem::take(&mut self.failed_attempts));
         let is_put = matches!(self.call.verb, Verb::Put(_) | Verb::Batch(_) | Verb::Trace(Traced::Put(_)));
-        if maybe_done && (is_put || is_update) {
+        if maybe_applied && (is_put || is_update) {
             return ClientError::OutcomeUnknown { attempts };
         }
-        verdict(attempts, reached || maybe_done)
+        final_error(attempts, reached || maybe_applied)
     }
 }
 
 /// The most informative error of a call that changed nothing.
-pub(crate) fn verdict(attempts: Attempts, reached: bool) -> ClientError {
+pub(crate) fn final_error(attempts: Attempts, reached: bool) -> ClientError {
     let failure = attempts.0.iter().rev().find_map(|attempt| match &attempt.trouble {
         Trouble::Failure(failure) => Some(failure.clone()),
         _ => None,

@@ -12,18 +12,18 @@ use tokio::time::Instant;
 use crate::settings::Settings;
 
 #[derive(Debug, Clone, Copy)]
-struct Failing {
+struct FailureState {
     failures: u32,
     until: Instant,
     /// `None` if the node has responded to a probe since its last failure.
     suspicion: Option<Suspicion>,
     /// Whether a scan has timed out on the node. A merely slow response does not set this.
-    is_given_up: bool,
+    has_scan_timeout: bool,
 }
 
-impl Failing {
+impl FailureState {
     fn until(until: Instant) -> Self {
-        Self { failures: 0, until, suspicion: None, is_given_up: false }
+        Self { failures: 0, until, suspicion: None, has_scan_timeout: false }
     }
 }
 
@@ -34,18 +34,18 @@ struct Suspicion {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct FailureDetector(Mutex<HashMap<SocketAddr, Failing>>);
+pub(crate) struct FailureDetector(Mutex<HashMap<SocketAddr, FailureState>>);
 
 impl FailureDetector {
     /// Records a connection failure or an overdue response.
     pub(crate) fn failed(&self, address: SocketAddr, now: Instant, settings: &Settings) {
         let mut nodes = self.lock();
-        let failing = nodes.entry(address).or_insert(Failing::until(now));
+        let failing = nodes.entry(address).or_insert(FailureState::until(now));
         let pause = settings.avoid_min.saturating_mul(1 << failing.failures.min(16)).min(settings.avoid_max);
         let until = now + pause;
         let suspicion =
             Suspicion { since: failing.suspicion.map_or(now, |suspicion| suspicion.since), probe_at: until };
-        *failing = Failing {
+        *failing = FailureState {
             failures: failing.failures.saturating_add(1),
             until,
             suspicion: Some(suspicion),
@@ -55,17 +55,17 @@ impl FailureDetector {
 
     /// Records that a scan ended without a response from an already failing node.
     pub(crate) fn give_up(&self, address: SocketAddr) {
-        self.lock().entry(address).and_modify(|failing| failing.is_given_up = true);
+        self.lock().entry(address).and_modify(|failing| failing.has_scan_timeout = true);
     }
 
     /// Whether scans should skip the node instead of timing out again.
-    pub(crate) fn is_given_up(&self, address: SocketAddr, now: Instant) -> bool {
-        self.lock().get(&address).is_some_and(|failing| failing.is_given_up && failing.until > now)
+    pub(crate) fn has_scan_timeout(&self, address: SocketAddr, now: Instant) -> bool {
+        self.lock().get(&address).is_some_and(|failing| failing.has_scan_timeout && failing.until > now)
     }
 
     /// Deprioritises a draining or overloaded node until the given time.
-    pub(crate) fn spare(&self, address: SocketAddr, until: Instant) {
-        self.lock().insert(address, Failing::until(until));
+    pub(crate) fn deprioritise(&self, address: SocketAddr, until: Instant) {
+        self.lock().insert(address, FailureState::until(until));
     }
 
     /// Clears a node's failure history.
@@ -102,10 +102,10 @@ impl FailureDetector {
     pub(crate) fn answered_probe(&self, address: SocketAddr) {
         self.lock()
             .entry(address)
-            .and_modify(|failing| (failing.suspicion, failing.is_given_up) = (None, false));
+            .and_modify(|failing| (failing.suspicion, failing.has_scan_timeout) = (None, false));
     }
 
-    fn lock(&self) -> MutexGuard<'_, HashMap<SocketAddr, Failing>> {
+    fn lock(&self) -> MutexGuard<'_, HashMap<SocketAddr, FailureState>> {
         // Poisoning is harmless: no method can panic partway through an update.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_is_avoided_longer_each_time_and_at_once_no_more_when_it_answers() {
+    fn avoidance_backs_off_and_resets_on_response() {
         let (detector, settings) = (FailureDetector::default(), Settings::default());
         let address = SocketAddr::from(([127, 0, 0, 1], 1));
         let start = Instant::now();
@@ -132,7 +132,7 @@ mod tests {
         assert!(detector.avoids(address, much_later), "the second time is longer");
         detector.answered(address);
         assert!(!detector.avoids(address, much_later));
-        detector.spare(address, start + settings.spare_for);
+        detector.deprioritise(address, start + settings.spare_for);
         assert!(detector.avoids(address, start) && !detector.avoids(address, start + settings.spare_for));
     }
 }

@@ -13,17 +13,17 @@ use crate::request::route::Candidate;
 const SAMPLES_MIN: u32 = 32;
 
 /// How long an estimate stays valid. After that, a slow node is tried again.
-const FRESH: Duration = Duration::from_secs(1);
+const ESTIMATE_TTL: Duration = Duration::from_secs(1);
 
 /// A node is slow at this multiple of the fastest node's latency. Smaller differences do not affect routing.
-const SLOW_TIMES: u32 = 3;
+const SLOW_FACTOR: u32 = 3;
 
 /// Smaller delays are scheduling noise, and cause no hedging or rerouting.
 const NOISE: Duration = Duration::from_millis(10);
 
 /// The responses needed to earn one hedge, which limits the extra load to 5% if all nodes are slow. Up to
 /// `HEDGES_MAX` can accumulate.
-const HEDGE_PRICE: u32 = 20;
+const HEDGE_COST: u32 = 20;
 const HEDGES_MAX: u32 = 256;
 
 /// A moving average and mean deviation, as in TCP's round-trip time estimator.
@@ -55,11 +55,11 @@ impl Latencies {
     /// Records a response time.
     pub(crate) fn add(&self, address: SocketAddr, took: Duration, now: Instant) {
         let mut state = self.lock();
-        state.credit = (state.credit + 1).min(HEDGE_PRICE * HEDGES_MAX);
+        state.credit = (state.credit + 1).min(HEDGE_COST * HEDGES_MAX);
         let first = Estimate { mean: took, deviation: took / 2, samples: 0, at: now };
         let known = state.nodes.entry(address).or_insert(first);
         // Restart a stale average from this sample.
-        let mean = if now < known.at + FRESH { known.mean } else { took };
+        let mean = if now < known.at + ESTIMATE_TTL { known.mean } else { took };
         *known = Estimate {
             mean: (mean * 15 + took) / 16,
             deviation: (known.deviation * 15 + mean.abs_diff(took)) / 16,
@@ -72,15 +72,15 @@ impl Latencies {
     pub(crate) fn sort(&self, owners: &mut [Candidate], now: Instant) {
         let state = self.lock();
         let mean = |owner: &Candidate| {
-            state.of(owner).filter(|known| now < known.at + FRESH).map(|known| known.mean)
+            state.of(owner).filter(|known| now < known.at + ESTIMATE_TTL).map(|known| known.mean)
         };
         if let Some(fastest) = owners.iter().filter_map(mean).min() {
-            owners.sort_by_key(|owner| mean(owner) > Some(fastest * SLOW_TIMES + NOISE));
+            owners.sort_by_key(|owner| mean(owner) > Some(fastest * SLOW_FACTOR + NOISE));
         }
     }
 
     /// The hedging delay, based on the fastest candidate. `None` if there are too few samples.
-    pub(crate) fn late_after(&self, candidates: &[Candidate]) -> Option<Duration> {
+    pub(crate) fn hedge_delay(&self, candidates: &[Candidate]) -> Option<Duration> {
         let state = self.lock();
         let known = candidates.iter().filter_map(|candidate| state.of(candidate));
         known.map(|known| known.mean * 2 + known.deviation * 4 + NOISE).min()
@@ -89,7 +89,7 @@ impl Latencies {
     /// Takes one hedge from the budget. Returns `false` if it is exhausted.
     pub(crate) fn take_hedge(&self) -> bool {
         let mut state = self.lock();
-        state.credit.checked_sub(HEDGE_PRICE).map(|left| state.credit = left).is_some()
+        state.credit.checked_sub(HEDGE_COST).map(|left| state.credit = left).is_some()
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -102,7 +102,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_slow_owner_is_asked_last_for_a_while_and_hedges_are_few() {
+    fn slow_owner_is_tried_last_and_hedges_are_limited() {
         let (latencies, now) = (Latencies::default(), Instant::now());
         let owners = [1, 2, 3].map(|port| Candidate::unnamed(([127, 0, 0, 1], port).into()));
         for (owner, ms) in owners.iter().zip([80, 4, 2]) {
@@ -113,7 +113,7 @@ mod tests {
             latencies.sort(&mut owners, at);
             owners.map(|owner| owner.address.port())
         };
-        assert_eq!((order(now), order(now + FRESH)), ([2, 3, 1], [1, 2, 3]));
+        assert_eq!((order(now), order(now + ESTIMATE_TTL)), ([2, 3, 1], [1, 2, 3]));
         assert_eq!((0..300).filter(|_| latencies.take_hedge()).count(), 15);
     }
 }

@@ -78,20 +78,20 @@ mod tests {
     }
 
     #[test]
-    fn there_are_no_more_others_than_owners() {
+    fn fallback_count_is_capped_at_owner_count() {
         let map = sample::map(&[1, 2, 3, 4, 5, 6, 7, 8, 9]);
         assert_eq!(names(&owners_and_others(&map, PartitionId(0))), ["n1", "n2", "n3", "n4", "n5", "n6"]);
     }
 
     #[test]
-    fn a_member_that_holds_nothing_yet_is_asked_last() {
+    fn member_without_partitions_is_tried_last() {
         let mut map = sample::map(&[1, 2, 3]);
         map.members = sample::map(&[1, 2, 3, 4]).members;
         assert_eq!(names(&owners_and_others(&map, PartitionId(1))), ["n2", "n3", "n1", "n4"]);
     }
 
     #[test]
-    fn a_small_cluster_has_no_others() {
+    fn small_cluster_has_no_fallbacks() {
         let map = sample::map(&[1, 2, 3]);
         assert_eq!(owners_and_others(&map, PartitionId(7)).len(), 3);
     }

@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_wave_of_refusals_takes_a_quarter_off_and_answers_bring_it_back() {
+    async fn window_shrinks_once_per_burst_and_recovers() {
         let throttle = Throttle::default();
         let (slots, now) = (take(&throttle, 400).await, Instant::now());
         (0..50).for_each(|_| throttle.shrink("n1", Duration::from_millis(50), now));

@@ -38,8 +38,8 @@ async fn writes_go_to_owners_in_few_requests_and_outcomes_keep_their_order() {
         ))
     });
     assert!(write(&fixture, 600).await.into_iter().map(|written| written.unwrap().siblings).eq(0..600));
-    assert!(fixture.heard().len() <= 7);
-    for (node, request) in fixture.heard() {
+    assert!(fixture.received().len() <= 7);
+    for (node, request) in fixture.received() {
         assert!(puts(&request).iter().all(|(_, key)| fixture.owners(key).contains(&node)));
     }
 }
@@ -65,12 +65,13 @@ async fn a_failed_item_is_retried_alone_under_its_id_and_an_unknown_outcome_stay
         ),
         "{outcomes:?}"
     );
-    let heard = fixture.heard();
-    assert_eq!(heard.len(), 4);
-    for (_, retry) in &heard[1..] {
+    let received = fixture.received();
+    assert_eq!(received.len(), 4);
+    for (_, retry) in &received[1..] {
         let Verb::Put(put) = &retry.verb else { panic!("no put") };
         assert!(
-            puts(&heard[0].1).contains(&(retry.id, put.key.clone())) && retry.sent_ms == heard[0].1.sent_ms
+            puts(&received[0].1).contains(&(retry.id, put.key.clone()))
+                && retry.sent_ms == received[0].1.sent_ms
         );
     }
 }
@@ -80,18 +81,18 @@ async fn a_batch_whose_answer_is_lost_may_have_been_written() {
     let fixture = Fixture::of(3);
     let is_first = Arc::new(Mutex::new(true));
     fixture.script_all(move |request| match request.verb {
-        _ if std::mem::take(&mut *is_first.lock().unwrap()) => Reply::Hang,
+        _ if std::mem::take(&mut *is_first.lock().unwrap()) => Reply::Disconnect,
         Verb::Batch(_) => Reply::Answer(Answer::Batch(vec![BatchOutcome::Failed(Failure::ContextForged)])),
         _ => Reply::Fail(Failure::ContextForged),
     });
     assert!(matches!(write(&fixture, 1).await[..], [Err(ClientError::OutcomeUnknown { .. })]));
-    assert_eq!(fixture.heard()[0].1.verb, fixture.heard()[1].1.verb);
+    assert_eq!(fixture.received()[0].1.verb, fixture.received()[1].1.verb);
 }
 
 #[tokio::test]
 async fn older_nodes_get_single_puts() {
-    let fixture = Fixture::speaking(Protocol::numbered(2), 3);
+    let fixture = Fixture::with_protocol(Protocol::numbered(2), 3);
     fixture.script_all(|_| Reply::Answer(written(1)));
     assert!(write(&fixture, 10).await.iter().all(Result::is_ok));
-    assert_eq!(fixture.heard().len(), 10);
+    assert_eq!(fixture.received().len(), 10);
 }

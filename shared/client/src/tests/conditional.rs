@@ -16,7 +16,7 @@ async fn an_update_moves_on_after_failures_that_wrote_nothing() {
     fixture.script(owners[2], move |_| Reply::Answer(Answer::Updated(Updated::new(false, version, 0))));
     let (client, options) = (fixture.client().await, ConditionalOptions::default());
     assert_eq!(create(&client, &options).await.unwrap(), Conditional::NotMet(version));
-    assert_eq!(nodes(&fixture.heard()), owners);
+    assert_eq!(nodes(&fixture.received()), owners);
 
     fixture.script_all(|_| Reply::Fail(quorum_not_met()));
     let error = create(&client, &options).await.unwrap_err();
@@ -27,7 +27,7 @@ async fn an_update_moves_on_after_failures_that_wrote_nothing() {
 async fn an_update_that_may_have_been_applied_is_never_sent_again() {
     let replies: [fn(&Request) -> Reply; 4] = [
         |_| Reply::Silence,
-        |_| Reply::Hang,
+        |_| Reply::Disconnect,
         |_| Reply::Fail(Failure::OutcomeUnknown { needed: 2, reached: 1 }),
         |_| Reply::Answer(written(1)),
     ];
@@ -37,14 +37,14 @@ async fn an_update_that_may_have_been_applied_is_never_sent_again() {
         let options = ConditionalOptions::default().with_timeout(Duration::from_secs(5));
         let error = create(&fixture.client().await, &options).await.unwrap_err();
         assert!(matches!(error, ClientError::OutcomeUnknown { .. }), "{error}");
-        assert_eq!(fixture.heard().len(), 1);
+        assert_eq!(fixture.received().len(), 1);
     }
 }
 
 #[tokio::test]
 async fn an_old_node_is_not_sent_an_update() {
-    let fixture = Fixture::speaking(Protocol::FIRST, 3);
+    let fixture = Fixture::with_protocol(Protocol::FIRST, 3);
     let error = create(&fixture.client().await, &ConditionalOptions::default()).await.unwrap_err();
     assert!(error.to_string().contains("upgrade finish"), "{error}");
-    assert_eq!((error.outcome(), fixture.heard().len()), (Outcome::Unchanged, 0));
+    assert_eq!((error.outcome(), fixture.received().len()), (Outcome::Unchanged, 0));
 }

@@ -26,7 +26,7 @@ fn stored(is_wanted: impl Fn(&Key, u32) -> bool) -> Vec<Key> {
 
 /// Each page covers a 256th of the ring, so most are empty.
 fn short_pages(request: &Request) -> Reply {
-    let Verb::Scan(scan) = &request.verb else { return Reply::Hang };
+    let Verb::Scan(scan) = &request.verb else { return Reply::Disconnect };
     let until = Token(scan.first.0 | (u128::MAX >> 8));
     let keys = stored(|key, _| (scan.first..=until).contains(&token(key)));
     Reply::Answer(Answer::Scanned(ScanPage::new(keys, (until < scan.last).then(|| Token(until.0 + 1)))))
@@ -34,10 +34,10 @@ fn short_pages(request: &Request) -> Reply {
 
 /// Three nodes of an older release. Each lacks another third of the keys.
 fn old_cluster(protocol: u16) -> Fixture {
-    let fixture = Fixture::speaking(Protocol::numbered(protocol), 3);
+    let fixture = Fixture::with_protocol(Protocol::numbered(protocol), 3);
     for node in 0..3 {
         fixture.script(node, move |request| {
-            let Verb::Keys(asked) = &request.verb else { return Reply::Hang };
+            let Verb::Keys(asked) = &request.verb else { return Reply::Disconnect };
             let after = asked.after.as_ref().map(token);
             let mut keys = stored(|key, partition| {
                 partition == asked.partition.0 && Some(token(key)) > after && token(key).0 % 3 != node as u128
@@ -66,9 +66,9 @@ async fn list(client: &Client, options: KeysOptions) -> (Vec<Key>, Vec<u32>) {
 }
 
 /// A client that does not retry, and avoids failed nodes for the rest of the test.
-async fn unforgiving(fixture: &Fixture) -> Client {
+async fn client_without_retries(fixture: &Fixture) -> Client {
     let hour = Duration::from_hours(1);
-    let settings = Settings { avoid_min: hour, avoid_max: hour, rounds_max: 1, ..hasty() };
+    let settings = Settings { avoid_min: hour, avoid_max: hour, rounds_max: 1, ..fast_failover() };
     Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), settings).await.unwrap()
 }
 
@@ -105,7 +105,7 @@ async fn a_partition_without_a_quorum_is_named_and_the_others_are_listed() {
         Verb::Scan(scan) if partitions().of(scan.first).0 == 5 => Reply::Fail(NO_QUORUM),
         _ => short_pages(request),
     });
-    let listed = list(&unforgiving(&fixture).await, KeysOptions::default()).await;
+    let listed = list(&client_without_retries(&fixture).await, KeysOptions::default()).await;
     assert_eq!(listed, (stored(|_, partition| partition != 5), vec![5]));
 }
 
@@ -122,10 +122,10 @@ async fn a_listing_outlasts_a_short_loss_of_the_quorum() {
 }
 
 #[tokio::test]
-async fn one_old_node_is_no_quorum_unless_r_is_1() {
+async fn listing_from_one_old_node_needs_r_1() {
     let fixture = old_cluster(2);
-    (1..3).for_each(|node| fixture.script(node, |_| Reply::Hang));
-    let client = unforgiving(&fixture).await;
+    (1..3).for_each(|node| fixture.script(node, |_| Reply::Disconnect));
+    let client = client_without_retries(&fixture).await;
     let error = client.keys_by_quorum(&default_bucket(), PartitionId(0), 2).await.unwrap_err();
     assert_eq!(error.failure(), Some(&NO_QUORUM));
     let options = ScanOptions { r: Some(1), ..ScanOptions::default() };
@@ -134,11 +134,11 @@ async fn one_old_node_is_no_quorum_unless_r_is_1() {
 }
 
 #[tokio::test]
-async fn owners_that_have_all_failed_another_request_are_still_asked_for_their_keys() {
-    for trouble in [|_: &Request| Reply::Overloaded(1_000), |_: &Request| Reply::Hang] {
+async fn listing_tries_owners_that_failed_other_requests() {
+    for trouble in [|_: &Request| Reply::Overloaded(1_000), |_: &Request| Reply::Disconnect] {
         let fixture = Fixture::of(3);
         fixture.script_all(trouble);
-        let client = unforgiving(&fixture).await;
+        let client = client_without_retries(&fixture).await;
         get(&client, "cart").await.unwrap_err();
         fixture.script_all(short_pages);
         let page = client.keys_page(&default_bucket(), PartitionId(4), None, None).await.unwrap();
@@ -147,10 +147,10 @@ async fn owners_that_have_all_failed_another_request_are_still_asked_for_their_k
 }
 
 #[tokio::test]
-async fn owners_that_left_a_listing_unanswered_are_not_waited_for_again_for_each_partition() {
+async fn listing_skips_owners_that_already_timed_out() {
     let fixture = Fixture::of(3);
     fixture.script_all(|_| Reply::Silence);
-    let client = unforgiving(&fixture).await;
+    let client = client_without_retries(&fixture).await;
     let mut codes = Vec::new();
     for partition in (0..8).map(PartitionId) {
         let page =
@@ -161,5 +161,5 @@ async fn owners_that_left_a_listing_unanswered_are_not_waited_for_again_for_each
     assert_eq!(codes[7], "partition-unreachable", "{codes:?}");
     let is_last =
         |request: &Request| matches!(&request.verb, Verb::Scan(scan) if partitions().of(scan.first).0 == 7);
-    assert!(!fixture.heard().iter().any(|(_, request)| is_last(request)));
+    assert!(!fixture.received().iter().any(|(_, request)| is_last(request)));
 }

@@ -21,10 +21,11 @@ async fn an_increment_reaches_a_fallback_when_no_owner_responds() {
         map.members.get_mut(&NodeId(*owner as u64 + 1)).unwrap().address = silent.local_addr().unwrap();
     }
     fixture.script_all(|_| sum(7));
-    let client = Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), hasty()).await;
+    let client =
+        Client::connect_with(&fixture.addresses(), &fixture.client_credentials(), fast_failover()).await;
     let counter = client.unwrap().counter_at(&default_bucket(), &key("visits"));
     assert_eq!(counter.increment(1).await.unwrap(), 7);
-    let [(node, Request { verb: Verb::Update(update), .. })] = &fixture.heard()[..] else { panic!() };
+    let [(node, Request { verb: Verb::Update(update), .. })] = &fixture.received()[..] else { panic!() };
     assert!(!owners.contains(node) && update.may_converge());
 }
 
@@ -32,7 +33,7 @@ async fn an_increment_reaches_a_fallback_when_no_owner_responds() {
 async fn an_increment_that_may_have_counted_is_never_sent_again() {
     let replies: [fn(&Request) -> Reply; 3] = [
         |_| Reply::Silence,
-        |_| Reply::Hang,
+        |_| Reply::Disconnect,
         |_| Reply::Fail(Failure::OutcomeUnknown { needed: 2, reached: 1 }),
     ];
     for reply in replies {
@@ -41,7 +42,7 @@ async fn an_increment_that_may_have_counted_is_never_sent_again() {
         let options = ConvergentOptions::default().with_timeout(Duration::from_secs(5));
         let counter = fixture.client().await.counter_at(&default_bucket(), &key("visits"));
         let error = counter.with_options(options).increment(1).await.unwrap_err();
-        assert_eq!((error.outcome(), fixture.heard().len()), (Outcome::Unknown, 1));
+        assert_eq!((error.outcome(), fixture.received().len()), (Outcome::Unknown, 1));
     }
 }
 
@@ -85,11 +86,11 @@ async fn the_single_gets_after_a_batch_or_a_scan_accept_the_same_types() {
     let accepts = |(_, request): &(usize, Request)| request.options.reads_collections;
 
     client.get_batch(&keys, &options).await.remove(0).unwrap();
-    let plain = fixture.heard().len();
-    assert!(plain >= 2 && !fixture.heard().iter().any(accepts));
+    let plain = fixture.received().len();
+    assert!(plain >= 2 && !fixture.received().iter().any(accepts));
 
     client.get_any_batch(&keys, &options).await.remove(0).unwrap();
     let mut records = client.records(RecordScan::new(vec![sample::BUCKET]), &options);
     records.next_page().await.unwrap().remove(0).got.unwrap();
-    assert!(fixture.heard().len() >= plain + 4 && fixture.heard()[plain..].iter().all(accepts));
+    assert!(fixture.received().len() >= plain + 4 && fixture.received()[plain..].iter().all(accepts));
 }

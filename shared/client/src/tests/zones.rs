@@ -36,7 +36,9 @@ fn three_zones(farthest_rtt_ms: u32) -> Fixture {
 
 /// With one seed, because a seed that is slow to connect is tried last afterwards.
 async fn connect(fixture: &Fixture) -> Client {
-    Client::connect_with(&fixture.addresses()[2..3], &fixture.client_credentials(), brisk()).await.unwrap()
+    Client::connect_with(&fixture.addresses()[2..3], &fixture.client_credentials(), test_settings())
+        .await
+        .unwrap()
 }
 
 /// Makes puts, gets and a batch, and checks that owners in one zone coordinate them all.
@@ -52,7 +54,7 @@ async fn assert_served_by(fixture: &Fixture, client: &Client, expected: &Name) {
     };
     let writes = names.iter().zip([None, Some(context())].into_iter().cycle()).map(write).collect();
     assert!(client.write_batch(writes).await.iter().all(Result::is_ok));
-    for (node, request) in fixture.heard() {
+    for (node, request) in fixture.received() {
         let keys = match request.verb {
             Verb::Get(get) => vec![get.key],
             Verb::Put(put) => vec![put.key],
@@ -78,7 +80,7 @@ async fn a_preferred_zone_coordinates() {
 }
 
 #[tokio::test]
-async fn between_sites_the_zone_that_answers_first_coordinates_from_the_first_request_on() {
+async fn nearest_zone_coordinates_from_the_first_request() {
     let fixture = three_zones(60_000);
     let silent = UdpSocket::bind("127.0.0.1:0").unwrap();
     for member in
@@ -104,23 +106,23 @@ async fn between_sites_the_zone_that_answers_first_coordinates_from_the_first_re
 }
 
 #[tokio::test]
-async fn on_a_lan_the_first_owner_coordinates_also_if_the_preferred_zone_has_no_member() {
+async fn empty_preferred_zone_falls_back_to_first_owner() {
     let fixture = three_zones(0);
     let client = connect(&fixture).await;
     assert!(!client.prefer_zone(&"elsewhere".parse().unwrap()));
     for name in ["a", "b", "c", "d", "e"] {
         put(&client, name).await.unwrap();
-        assert_eq!(fixture.heard().pop().unwrap().0, fixture.owners(&key(name))[0]);
+        assert_eq!(fixture.received().pop().unwrap().0, fixture.owners(&key(name))[0]);
     }
 }
 
 #[tokio::test]
 async fn another_zone_takes_over_when_the_preferred_one_fails() {
     let fixture = three_zones(0);
-    [1, 4].into_iter().for_each(|node| fixture.script(node, |_| Reply::Hang));
+    [1, 4].into_iter().for_each(|node| fixture.script(node, |_| Reply::Disconnect));
     let client = connect(&fixture).await;
     client.prefer_zone(&zone(1));
     put(&client, "cart").await.unwrap();
-    let [(first, one), (second, other)] = &fixture.heard()[..] else { panic!("{:?}", fixture.heard()) };
+    let [(first, one), (second, other)] = &fixture.received()[..] else { panic!("{:?}", fixture.received()) };
     assert!(zone(*first) == zone(1) && zone(*second) != zone(1) && one.id == other.id);
 }

@@ -98,7 +98,7 @@ impl Client {
         options: &ConvergentOptions,
     ) -> Result<Updated, ClientError> {
         let deadline = self.deadline(options.timeout);
-        self.send_update(self.convergent_of(bucket, key, operations, options).await?, deadline).await
+        self.send_update(self.build_convergent(bucket, key, operations, options).await?, deadline).await
     }
 
     /// Like [`Client::apply_convergent`], but returns a trace. See [`UpdateTrace::result`] for the outcome.
@@ -110,10 +110,10 @@ impl Client {
         options: &ConvergentOptions,
     ) -> Result<UpdateTrace, ClientError> {
         let deadline = self.deadline(options.timeout);
-        self.trace_update(self.convergent_of(bucket, key, operations, options).await?, deadline).await
+        self.trace_update(self.build_convergent(bucket, key, operations, options).await?, deadline).await
     }
 
-    async fn convergent_of(
+    async fn build_convergent(
         &self,
         bucket: &Name,
         key: &Key,
@@ -124,8 +124,8 @@ impl Client {
         let condition =
             if options.keeps_time_to_live { TtlCondition::HasNoTtl } else { TtlCondition::Always };
         operations.extend(time_to_live.map(|ttl| Operation::Expire(expiry(Some(ttl)), condition)));
-        let mut update = self.update_of(bucket, key, Vec::new(), operations).await?;
-        self.map().quorum.with(r, w).map_err(|wrong| failed(wrong.into()))?;
+        let mut update = self.build_update(bucket, key, Vec::new(), operations).await?;
+        self.map().quorum.with(r, w).map_err(|error| failed(error.into()))?;
         let mut quorums = Convergent::default();
         (quorums.r, quorums.w, quorums.strict, quorums.durability) = (r, w, strict, durability);
         (update.convergent, update.is_all_or_nothing) = (Some(quorums), true);

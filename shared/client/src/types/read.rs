@@ -9,7 +9,7 @@ use shared::wire::client::Got;
 use shared::wire::inspect::Inspection;
 use shared::wire::rpc::{Answer, Options, Verb};
 
-use crate::client::{Client, call, strange};
+use crate::client::{Client, call, unexpected_response};
 use crate::error::ClientError;
 use crate::options::GetOptions;
 use crate::request::call::Completed;
@@ -29,7 +29,7 @@ impl Client {
     /// the type. A put or delete with the context replaces the whole key.
     pub async fn get_any(&self, bucket: &Name, key: &Key, options: &GetOptions) -> Result<Got, ClientError> {
         let deadline = self.deadline(options.timeout);
-        let (map, get) = self.get_of(bucket, key, options).await?;
+        let (map, get) = self.build_get(bucket, key, options).await?;
         self.send_get(&map, get, any_type(), deadline).await
     }
 
@@ -41,10 +41,10 @@ impl Client {
         timeout: Option<Duration>,
     ) -> Result<Inspection, ClientError> {
         let deadline = self.deadline(timeout);
-        let (map, get) = self.get_of(bucket, key, &GetOptions::default()).await?;
+        let (map, get) = self.build_get(bucket, key, &GetOptions::default()).await?;
         match self.ask(&map, Token::of(get.bucket, key), call(Verb::Inspect(get))?, deadline).await? {
             Completed { answer: Answer::Inspected(inspection), .. } => Ok(*inspection),
-            other => Err(strange(&other)),
+            other => Err(unexpected_response(&other)),
         }
     }
 }

@@ -59,8 +59,8 @@ impl Histogram {
 
     /// A latency quantile in microseconds, or `None` if the histogram is empty. The argument is in parts per
     /// million: 999,000 is p99.9.
-    pub fn quantile_us(&self, of_million: u32) -> Option<u32> {
-        let wanted = (u128::from(self.count()) * u128::from(of_million)).div_ceil(1_000_000);
+    pub fn quantile_us(&self, per_million: u32) -> Option<u32> {
+        let wanted = (u128::from(self.count()) * u128::from(per_million)).div_ceil(1_000_000);
         let mut sum = 0;
         for &(upper_us, count) in &self.buckets {
             sum += u128::from(count);
@@ -78,8 +78,8 @@ impl Histogram {
             return;
         }
         // Fast path: a running sum soon has every bucket, and can be updated in place.
-        if self.has_places_for(other) {
-            return self.change(other, u64::saturating_add);
+        if self.has_all_buckets_of(other) {
+            return self.combine(other, u64::saturating_add);
         }
         let mut merged = Vec::with_capacity(self.buckets.len() + other.buckets.len());
         let (mut ours, mut theirs) = (self.buckets.iter().peekable(), other.buckets.iter().peekable());
@@ -98,11 +98,11 @@ impl Histogram {
 
     /// Subtracts the counts of `other`, which must have been added before.
     pub fn release(&mut self, other: &Self) {
-        self.change(other, u64::saturating_sub);
+        self.combine(other, u64::saturating_sub);
         self.buckets.retain(|(_, count)| *count > 0);
     }
 
-    fn has_places_for(&self, other: &Self) -> bool {
+    fn has_all_buckets_of(&self, other: &Self) -> bool {
         let mut ours = self.buckets.iter();
         other.buckets.iter().all(|(upper_us, _)| {
             ours.find(|(our, _)| our >= upper_us).is_some_and(|(our, _)| our == upper_us)
@@ -110,7 +110,7 @@ impl Histogram {
     }
 
     /// Combines the counts of buckets with equal bounds, and ignores the others.
-    fn change(&mut self, other: &Self, how: impl Fn(u64, u64) -> u64) {
+    fn combine(&mut self, other: &Self, how: impl Fn(u64, u64) -> u64) {
         let mut ours = self.buckets.iter_mut().peekable();
         for (upper_us, count) in &other.buckets {
             while ours.next_if(|(our, _)| our < upper_us).is_some() {}
@@ -152,17 +152,17 @@ impl Serialize for Histogram {
 
 impl<'de> Deserialize<'de> for Histogram {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_seq(Steps)
+        deserializer.deserialize_seq(DeltaVisitor)
     }
 }
 
 /// Decodes delta-encoded buckets.
-struct Steps;
+struct DeltaVisitor;
 
 /// Caps the preallocation from the sender's untrusted length. Real histograms have fewer buckets.
 const BUCKETS_EXPECTED_MAX: usize = 2_048;
 
-impl<'de> Visitor<'de> for Steps {
+impl<'de> Visitor<'de> for DeltaVisitor {
     type Value = Histogram;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn buckets_that_are_empty_doubled_or_out_of_order_are_refused() {
+    fn rejects_empty_duplicate_or_unsorted_buckets() {
         for bad in [vec![(1, 0)], vec![(5, 1), (5, 1)], vec![(5, 1), (4, 1)]] {
             assert!(Histogram::new(bad.clone()).is_err(), "{bad:?}");
         }
@@ -224,7 +224,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_travels_arrives(pairs in pairs()) {
+        fn encoding_round_trips(pairs in pairs()) {
             let sent = histogram(&pairs);
             let read: Histogram = wire::decode("histogram", &wire::encode(&sent)).unwrap();
             prop_assert_eq!(read, sent);
@@ -240,14 +240,14 @@ mod tests {
         }
 
         #[test]
-        fn coarsening_loses_no_count_and_shows_nothing_shorter_or_much_longer(pairs in pairs(), bits in 3..=5_u32) {
+        fn coarsening_keeps_counts_and_bounds_the_error(pairs in pairs(), bits in 3..=5_u32) {
             let fine = histogram(&pairs);
             let mut coarse = fine.clone();
             coarse.coarsen(bits);
             prop_assert_eq!(Histogram::new(coarse.buckets().to_vec()), Ok(coarse.clone()));
             prop_assert_eq!(coarse.count(), fine.count());
-            for of_million in [1, 500_000, 990_000, 999_000, 1_000_000] {
-                let (fine, coarse) = (fine.quantile_us(of_million), coarse.quantile_us(of_million));
+            for per_million in [1, 500_000, 990_000, 999_000, 1_000_000] {
+                let (fine, coarse) = (fine.quantile_us(per_million), coarse.quantile_us(per_million));
                 let (Some(fine), Some(coarse)) = (fine, coarse) else { continue };
                 prop_assert!(coarse >= fine && coarse - fine <= fine >> bits, "{} and {}", fine, coarse);
             }

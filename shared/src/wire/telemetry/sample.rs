@@ -405,7 +405,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_absorbed_can_be_released_again() {
+    fn release_undoes_absorb() {
         let sample = |node: u64, upper_us: u32| Sample {
             seconds: 1,
             gets: OperationSample {
@@ -431,7 +431,7 @@ mod tests {
     }
 
     #[test]
-    fn absorbing_adds_what_is_counted_and_takes_over_what_was_seen() {
+    fn absorb_adds_counts_and_takes_latest_state() {
         let state = |state_version| Some(StateSample { state_version, ..StateSample::default() });
         let mut sum = Sample {
             sequence: 1,
@@ -470,7 +470,7 @@ mod tests {
     }
 
     #[test]
-    fn a_second_that_could_not_say_how_things_stood_takes_nothing_away() {
+    fn absorbing_sample_without_state_keeps_previous_state() {
         let mut sum = Sample { state: Some(StateSample::default()), ..Sample::default() };
         sum.absorb(&Sample::default());
         assert!(sum.state.is_some());

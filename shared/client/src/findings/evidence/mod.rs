@@ -1,9 +1,9 @@
 //! Builds [`Facts`] from timestamped node responses, without I/O. `dynamo-ctl` supplies one round of
 //! responses, and `dynamo-top` a stream or a recording.
 
+mod reconcile;
 mod reports;
 mod source;
-mod weigh;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -18,11 +18,11 @@ use shared::wire::plan::Change;
 use shared::wire::replication::ReplicationReport;
 use shared::wire::vitals::CertificateSummary;
 
+pub use self::reconcile::NOTICED_MS;
+use self::reconcile::Reports;
 use self::reports::Latest;
 pub use self::reports::QUERIES;
 use self::source::Source;
-pub use self::weigh::NOTICED_MS;
-use self::weigh::Reports;
 use super::clock_skew::{self, Offset};
 use super::details::Details;
 use super::facts::{Background, CertificateFacts, Facts, NodeFacts};
@@ -35,7 +35,7 @@ use crate::zones::{Observation, Topology};
 pub const PRESENT_SECONDS: u32 = 5;
 
 /// The time that a joining node may take to learn of its admission.
-const ADMITTED_MS: u64 = 5_000;
+const JOIN_GRACE_MS: u64 = 5_000;
 
 /// The responses collected from a cluster's nodes.
 #[derive(Debug, Clone, Default)]
@@ -97,7 +97,7 @@ impl Evidence {
             let mut member = Observation::new(node.node, &node.name, zone);
             member.is_up = facts.presence(node.node) != Presence::Down && !isolated.contains(&node.node);
             member.links = self.latest.links(facts, node);
-            member.state = node.told.as_ref().ok().and_then(|told| told.recent.sum.state.as_ref());
+            member.state = node.told.as_ref().ok().and_then(|report| report.recent.sum.state.as_ref());
             member
         });
         Topology::of(&members.collect::<Vec<_>>())
@@ -130,7 +130,7 @@ impl Evidence {
         let offset = |node: &NodeFacts| self.sources.get(&node.background.address?)?.clock_offset;
         let offsets: Vec<_> = facts.told().filter_map(|(node, _)| Some((node, offset(node)?))).collect();
         let mut findings = unordered(facts, details);
-        clock_skew::look(facts, &offsets, &mut findings);
+        clock_skew::run_checks(facts, &offsets, &mut findings);
         findings
     }
 
@@ -172,7 +172,10 @@ impl Evidence {
     fn all_down(&self, now_ms: u64, viewpoint: &Viewpoint) -> Option<Vec<Diagnosis>> {
         let silent = self.sources.values().map(|source| Some(source.silence.as_ref()?.why.clone()));
         let silent = silent.collect::<Option<Vec<String>>>().filter(|silent| !silent.is_empty())?;
-        Some(vec![absence::all_down(viewpoint, now_ms, &viewpoint.last_seen).shown_by(super::few(&silent))])
+        Some(vec![
+            absence::all_down(viewpoint, now_ms, &viewpoint.last_seen)
+                .with_evidence(super::abbreviate(&silent)),
+        ])
     }
 
     /// The facts at `now_ms`. `None` until a response or failure is recorded for every member.
@@ -187,15 +190,15 @@ impl Evidence {
         let mut reports = self.reports(&members)?;
         let state_version =
             reports.values().filter_map(|(_, report)| report.state_version).fold(view.version, u64::max);
-        if operation.is_some_and(|operation| now_ms.abs_diff(operation.started_ms) < ADMITTED_MS) {
+        if operation.is_some_and(|operation| now_ms.abs_diff(operation.started_ms) < JOIN_GRACE_MS) {
             for joiner in with_status(Status::Joining) {
                 reports
                     .entry(joiner.node)
                     .and_modify(|(_, report)| report.state_version = Some(state_version));
             }
         }
-        weigh::links(&mut reports);
-        weigh::versions(&mut reports, state_version, operation.is_some());
+        reconcile::links(&mut reports);
+        reconcile::versions(&mut reports, state_version, operation.is_some());
         let nodes = self.nodes(&members, reports);
 
         let of_nodes = nodes.iter().filter_map(|node| self.certificate(view, viewpoint, node));
@@ -242,7 +245,7 @@ impl Evidence {
         let mut reports = Reports::new();
         for member in members.iter().filter(|member| member.status != Status::Lost) {
             let source = self.sources.get(&member.address)?;
-            if source.silence.is_none() && source.speaker? == member.node {
+            if source.silence.is_none() && source.responder? == member.node {
                 let others = members.iter().map(|other| other.node).filter(|other| *other != member.node);
                 reports.insert(member.node, source.report(others)?);
             }
@@ -251,16 +254,16 @@ impl Evidence {
     }
 
     fn nodes(&self, members: &[&NodeView], mut reports: Reports) -> Vec<NodeFacts> {
-        let nobody = Source::default();
+        let empty = Source::default();
         let describe = |member: &&NodeView| {
-            let source = self.sources.get(&member.address).unwrap_or(&nobody);
-            let is_itself = source.speaker.is_none_or(|node| node == member.node);
+            let source = self.sources.get(&member.address).unwrap_or(&empty);
+            let is_itself = source.responder.is_none_or(|node| node == member.node);
             let background = if reports.contains_key(&member.node) {
                 Background { machine: source.machine.clone(), ..Background::default() }
             } else {
-                weigh::absence(
+                reconcile::absence(
                     member.node,
-                    if is_itself { source } else { &nobody },
+                    if is_itself { source } else { &empty },
                     source.silence.as_ref(),
                     &reports,
                 )
@@ -321,7 +324,7 @@ fn unstaged(view: &ClusterView, node: &NodeView) -> Option<Name> {
     let is_staged = view.staged.iter().any(|staged| {
         matches!(&staged.change, Change::Join { node: named, .. } | Change::Replace { by: named, .. } if [&node.name, &id].contains(&named))
     });
-    let namesakes =
+    let same_name =
         view.nodes.iter().filter(|other| other.status == Status::Waiting && other.name == node.name);
-    (!is_staged).then(|| if namesakes.count() > 1 { id } else { node.name.clone() })
+    (!is_staged).then(|| if same_name.count() > 1 { id } else { node.name.clone() })
 }

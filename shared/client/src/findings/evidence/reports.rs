@@ -9,7 +9,7 @@ use shared::wire::node::{NodeReport, PeerLink};
 use shared::wire::replication::ReplicationReport;
 use shared::wire::usage::UsageReport;
 
-use super::source::CLOCK_RIGHT_MS;
+use super::source::CLOCK_TOLERANCE_MS;
 use crate::findings::details::{Details, Link};
 use crate::findings::{Criteria, Facts, NodeFacts};
 
@@ -45,9 +45,9 @@ impl Latest {
 
     /// The report of a member with the newest metadata.
     pub(super) fn replication(&self, facts: &Facts) -> Option<&ReplicationReport> {
-        let reports = facts.told().filter_map(|(node, told)| {
+        let reports = facts.told().filter_map(|(node, status)| {
             let entry = self.replication.get(&node.background.address?)?;
-            Some(((told.state_version, entry.0), valid(facts, Some(entry))?))
+            Some(((status.state_version, entry.0), valid(facts, Some(entry))?))
         });
         reports.max_by_key(|(age, _)| *age).map(|(_, report)| report)
     }
@@ -87,7 +87,7 @@ fn valid<'a, T>(facts: &Facts, entry: Option<&'a (u64, T)>) -> Option<&'a T> {
 fn on_own_clock(at_ms: u64, report: &NodeReport) -> NodeReport {
     let mut report = report.clone();
     let behind_ms = at_ms.cast_signed().saturating_sub(report.wall_ms.cast_signed());
-    if behind_ms.unsigned_abs() > CLOCK_RIGHT_MS {
+    if behind_ms.unsigned_abs() > CLOCK_TOLERANCE_MS {
         let outages = report.peers.iter_mut().flat_map(|peer| &mut peer.outages);
         let times = outages.flat_map(|outage| outage.until_ms.iter_mut().chain([&mut outage.from_ms]));
         let times = times.chain(report.integrity.loss.iter_mut().flat_map(|loss| &mut loss.at_ms));

@@ -14,10 +14,10 @@ use crate::findings::clocks;
 use crate::findings::facts::{DiskTrend, Recent, SelfReport};
 
 /// Smaller clock offsets are not corrected, so that all tools display the same times.
-pub(super) const CLOCK_RIGHT_MS: u64 = 2_500;
+pub(super) const CLOCK_TOLERANCE_MS: u64 = 2_500;
 
 /// The newest sample overrides a status that is older by more than this.
-const STATUS_OLD_MS: u64 = 1_500;
+const STATUS_STALE_MS: u64 = 1_500;
 
 /// One hour of ten-second samples.
 const DISK_READINGS_MAX: usize = 360;
@@ -25,7 +25,7 @@ const DISK_READINGS_MAX: usize = 360;
 #[derive(Debug, Clone, Default)]
 pub(super) struct Source {
     /// The node that responds at this address.
-    pub(super) speaker: Option<NodeId>,
+    pub(super) responder: Option<NodeId>,
     pub(super) answered_ms: Option<u64>,
     pub(super) silence: Option<Silence>,
     pub(super) machine: Option<Machine>,
@@ -64,7 +64,7 @@ impl Source {
                 let mut status = NodeStatus::clone(status);
                 if let Some(vitals) = &mut status.vitals {
                     let ahead_ms = vitals.wall_ms.cast_signed().saturating_sub(at_ms.cast_signed());
-                    if ahead_ms.unsigned_abs() > CLOCK_RIGHT_MS {
+                    if ahead_ms.unsigned_abs() > CLOCK_TOLERANCE_MS {
                         shift(vitals, ahead_ms.saturating_neg());
                     }
                     (self.ahead_ms, self.machine) = (Some(ahead_ms), Some(vitals.machine.clone()));
@@ -76,7 +76,9 @@ impl Source {
                 self.is_waiting = whoami.state_version.is_none();
             }
             Seen::Repair(repair) => self.repair = Some(RepairStatus::clone(repair)),
-            Seen::Telemetry(page) if page.resolution == Resolution::Second => self.hear_seconds(at_ms, page),
+            Seen::Telemetry(page) if page.resolution == Resolution::Second => {
+                self.record_seconds(at_ms, page)
+            }
             Seen::Telemetry(page) if self.machine.is_none() => {
                 let samples = page.samples.iter().rev().take(DISK_READINGS_MAX).rev();
                 self.disk.extend(samples.filter_map(|packed| DiskTrend::reading(&packed.unpack().ok()?)));
@@ -92,10 +94,10 @@ impl Source {
             (self.status, self.repair) = (None, None);
             self.seconds.clear();
         }
-        (self.speaker, self.answered_ms) = (Some(node), Some(at_ms));
+        (self.responder, self.answered_ms) = (Some(node), Some(at_ms));
     }
 
-    fn hear_seconds(&mut self, at_ms: u64, page: &Page) {
+    fn record_seconds(&mut self, at_ms: u64, page: &Page) {
         self.answered(at_ms, page.node);
         let is_present =
             |sequence: u64| sequence <= page.newest && page.newest - sequence < u64::from(PRESENT_SECONDS);
@@ -132,7 +134,7 @@ impl Source {
         }
         let state = newest.and_then(|sample| sample.state.as_ref());
         let (at_ms, mut report) = match (&self.status, state) {
-            (Some((at_ms, status)), Some(state)) if self.sampled_ms > at_ms + STATUS_OLD_MS => (
+            (Some((at_ms, status)), Some(state)) if self.sampled_ms > at_ms + STATUS_STALE_MS => (
                 self.sampled_ms,
                 with_state(SelfReport { uptime_ms: sampled.uptime_ms, ..of_status(status) }, state, others),
             ),

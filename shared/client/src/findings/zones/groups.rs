@@ -1,6 +1,6 @@
 //! Merges a finding that every node of a zone has: unreachable, drained, flapping, or cut off in the past.
 
-use super::sides::zones_in_words;
+use super::sides::format_zones;
 use crate::findings::{Check, Diagnosis, Facts};
 use crate::zones::{Topology, Zone};
 
@@ -65,7 +65,7 @@ fn replace(
         parts,
         ..first
     };
-    let names = zones_in_words(&finding.zones);
+    let names = format_zones(&finding.zones);
     describe(&mut finding, &names);
     findings.push(finding);
 }

@@ -12,7 +12,7 @@ use shared::wire::vitals::LastWords;
 use self::service::Service;
 pub(super) use self::sides::isolated;
 use self::sides::{Side, Split};
-use super::{Check, Details, Diagnosis, Facts, NodeFacts, Severity, count, few};
+use super::{Check, Details, Diagnosis, Facts, NodeFacts, Severity, abbreviate, count};
 
 pub(super) fn merge(facts: &Facts, details: &Details<'_>, mut findings: Vec<Diagnosis>) -> Vec<Diagnosis> {
     let zoned =
@@ -120,7 +120,7 @@ fn outage(facts: &Facts, main: &Side<'_>, side: &Side<'_>, mut parts: Vec<Diagno
     }
     let hints = main.hints_for(side);
     let waiting = (hints > 0).then(|| format!("{} for {side} in {main}", count(hints, "hint")));
-    Diagnosis { parts, ..finding }.shown_by_all(waiting).since(since_ms)
+    Diagnosis { parts, ..finding }.with_all_evidence(waiting).since(since_ms)
 }
 
 fn seen_from_outside(side: &Side<'_>, since: &str, service: &Service, has_ended: bool) -> Diagnosis {
@@ -135,8 +135,10 @@ fn seen_from_outside(side: &Side<'_>, since: &str, service: &Service, has_ended:
             "check from inside that zone, which may still accept writes. Only if it is destroyed, `node remove` its nodes and `plan commit --without-majority`"
         }
     };
-    let finding = Diagnosis::new(Severity::Critical, Check::ZoneDown, what, "health")
-        .shown_by(format!("no response, here or in the other zones, from {}", few(&side.node_names())));
+    let finding = Diagnosis::new(Severity::Critical, Check::ZoneDown, what, "health").with_evidence(format!(
+        "no response, here or in the other zones, from {}",
+        abbreviate(&side.node_names())
+    ));
     Diagnosis { zones: side.zone_names(), ..finding }.advise(advice)
 }
 
@@ -147,8 +149,8 @@ fn seen_from_inside(here: &Side<'_>, rest: &Side<'_>, since: &str, service: &Ser
         rest.verb()
     );
     let finding = Diagnosis::new(Severity::Critical, Check::ZoneIsolated, what, "health")
-        .shown_by(format!("no response from {}", few(&rest.node_names())))
-        .shown_by("they are the majority, and may still be serving");
+        .with_evidence(format!("no response from {}", abbreviate(&rest.node_names())))
+        .with_evidence("they are the majority, and may still be serving");
     Diagnosis { zones: here.zone_names(), ..finding }.advise(
         "check the network out of this zone, and run `doctor` in another zone. Do not remove nodes: writes accepted here are delivered when the network returns",
     )
@@ -163,8 +165,11 @@ fn seen_from_both_sides(
 ) -> Diagnosis {
     let what = format!("{side} {} cut off from {main}{since}: in {main}, {service}", side.verb());
     let finding = Diagnosis::new(Severity::Critical, Check::ZoneIsolated, what, "status --from all")
-        .shown_by(format!("both sides respond to this host; cut off: {}", few(&side.node_names())))
-        .shown_by(format!("in {side}, {}", Service::on(facts, side)));
+        .with_evidence(format!(
+            "both sides respond to this host; cut off: {}",
+            abbreviate(&side.node_names())
+        ))
+        .with_evidence(format!("in {side}, {}", Service::on(facts, side)));
     Diagnosis { zones: side.zone_names(), ..finding }.advise(
         "check routes and firewalls between the zones (UDP). Do not remove nodes: the writes of both sides are merged when the network returns",
     )

@@ -23,8 +23,8 @@ impl Service {
     pub(super) fn on(facts: &Facts, side: &Side<'_>) -> Self {
         // `Facts::presence` takes the view of the whole cluster, in which a node that is cut off is down.
         let presence = |node: &NodeFacts| match &node.told {
-            Ok(told) if told.store.refuses_writes.is_some() => Presence::Full,
-            Ok(told) if told.state_version.is_some() => Presence::Up,
+            Ok(report) if report.store.refuses_writes.is_some() => Presence::Full,
+            Ok(report) if report.state_version.is_some() => Presence::Up,
             Err(_) if node.background.is_heard_by_others => Presence::Up,
             _ => facts.presence(node.node),
         };

@@ -8,7 +8,7 @@ use shared::id::NodeId;
 use shared::wire::cluster::Status;
 use shared::wire::look::{Liveness, PeerStatus};
 
-use crate::findings::{Diagnosis, Facts, NodeFacts, SelfReport, few};
+use crate::findings::{Diagnosis, Facts, NodeFacts, SelfReport, abbreviate};
 
 /// Zones that fall silent within this time of each other are one finding.
 const SIMULTANEOUS_MS: u64 = 10_000;
@@ -48,8 +48,8 @@ impl<'a> Split<'a> {
         // Each zone starts as its own side. One working link joins two sides.
         let mut labels: BTreeMap<NodeId, &str> =
             members.iter().map(|(node, zone)| (node.node, *zone)).collect();
-        for (node, told) in facts.told() {
-            for peer in told.peers.iter().filter(|peer| peer.liveness == Liveness::Up) {
+        for (node, report) in facts.told() {
+            for peer in report.peers.iter().filter(|peer| peer.liveness == Liveness::Up) {
                 if let Some((&own, &other)) = labels.get(&node.node).zip(labels.get(&peer.node))
                     && own != other
                 {
@@ -80,12 +80,12 @@ impl Side<'_> {
         self.nodes
             .iter()
             .filter_map(|node| node.told.as_deref().ok())
-            .filter(|told| told.state_version.is_some())
+            .filter(|report| report.state_version.is_some())
     }
 
     /// What the nodes of this side report about those of another.
     fn views_of(&self, other: &Side<'_>) -> impl Iterator<Item = &PeerStatus> {
-        self.reports().flat_map(|told| &told.peers).filter(|peer| other.contains(peer.node))
+        self.reports().flat_map(|report| &report.peers).filter(|peer| other.contains(peer.node))
     }
 
     /// Joins the sides that this one lost at about the same time, which suggests a common cause.
@@ -128,7 +128,7 @@ impl Side<'_> {
     /// When this side last heard any node of the other.
     pub(super) fn last_heard_ms(&self, other: &Side<'_>) -> Option<u64> {
         let heard = other.nodes.iter().flat_map(|node| {
-            let by_peers = self.reports().filter_map(|told| Some(told.absentee(node.node)?.heard_ms));
+            let by_peers = self.reports().filter_map(|report| Some(report.absentee(node.node)?.heard_ms));
             by_peers.chain(node.background.heard_ms)
         });
         heard.max()
@@ -154,16 +154,16 @@ pub(super) fn is_voter(node: &NodeFacts) -> bool {
 
 impl fmt::Display for Side<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&zones_in_words(&self.zone_names()))
+        f.write_str(&format_zones(&self.zone_names()))
     }
 }
 
 /// `zone a` or `zones a and b`. Names such as `zone-1` need no noun.
-pub(super) fn zones_in_words(names: &[String]) -> String {
+pub(super) fn format_zones(names: &[String]) -> String {
     let (noun, list) = match names {
         [one] => ("zone", one.clone()),
         [one, other] => ("zones", format!("{one} and {other}")),
-        _ => ("zones", few(names)),
+        _ => ("zones", abbreviate(names)),
     };
     if names.iter().all(|name| name.starts_with("zone")) { list } else { format!("{noun} {list}") }
 }

@@ -12,7 +12,7 @@ use shared::wire::node::{NodeReport, Outage, OutageKind, PeerLink};
 use shared::wire::repair::{HeldUp, Reaping};
 use shared::wire::telemetry::{AnswerSample, Histogram, PeerSample};
 
-use crate::findings::sample::{self, NOON_MS, dies, told};
+use crate::findings::sample::{self, NOON_MS, kill_node, report_mut};
 use crate::findings::{Check, Criteria, Diagnosis, Evidence, Facts, NodeFacts, Severity};
 
 const ALL_WORKS: &str = "reads, writes, conditional writes and metadata changes still work";
@@ -61,7 +61,7 @@ impl Sites {
     }
 
     fn lose(mut self, zones: &str) -> Self {
-        self.numbers(zones).into_iter().for_each(|number| dies(&mut self.facts, number));
+        self.numbers(zones).into_iter().for_each(|number| kill_node(&mut self.facts, number));
         self
     }
 
@@ -70,7 +70,7 @@ impl Sites {
         for (here, there) in [(one, other), (other, one)] {
             let there = self.numbers(there);
             for number in self.numbers(here) {
-                let peers = told(&mut self.facts, number).peers.iter_mut();
+                let peers = report_mut(&mut self.facts, number).peers.iter_mut();
                 let cut = peers.filter(|peer| there.contains(&usize::try_from(peer.node.0).unwrap()));
                 cut.for_each(|peer| (peer.liveness, peer.hints) = (Liveness::Down, 10));
             }
@@ -85,7 +85,7 @@ impl Sites {
             let gets = AnswerSample { latencies: Histogram::new(vec![(us, 500)]).unwrap(), decided: 0 };
             PeerSample { node: node.node, gets, puts: AnswerSample::default() }
         };
-        told(&mut self.facts, 1).recent.sum.peers = self.facts.nodes.iter().map(sample).collect();
+        report_mut(&mut self.facts, 1).recent.sum.peers = self.facts.nodes.iter().map(sample).collect();
         self
     }
 
@@ -170,7 +170,7 @@ fn a_lost_zone_is_one_finding_that_says_what_works() {
     let mut sites = Sites::new("abcabc").cut("c", "ab").lose("c");
     let held_up =
         [3, 6].map(|node| HeldUp { node: Some(NodeId(node)), reason: format!("{node} is unreachable") });
-    told(&mut sites.facts, 1).reaping = Reaping { waiting: 7, waiting_ms: 1, held_up: held_up.into() };
+    report_mut(&mut sites.facts, 1).reaping = Reaping { waiting: 7, waiting_ms: 1, held_up: held_up.into() };
     let lost = sites.only();
     assert_eq!(
         (lost.code, lost.severity, &lost.zones[..]),
@@ -193,7 +193,7 @@ fn half_of_the_nodes_are_no_majority() {
 }
 
 #[test]
-fn an_observer_in_the_isolated_zone_is_told_so() {
+fn detects_observer_inside_isolated_zone() {
     let inside = Sites::new("abcabc").lose("bc").only();
     assert_eq!((inside.code, &inside.zones[..]), (Check::ZoneIsolated, &["a".to_owned()][..]));
     assert_eq!(
@@ -239,7 +239,7 @@ fn an_observer_that_reaches_both_sides_describes_both() {
 #[test]
 fn a_node_is_not_a_zone() {
     let mut one_of_two = Sites::new("abcabc");
-    dies(&mut one_of_two.facts, 3);
+    kill_node(&mut one_of_two.facts, 3);
     assert_eq!(one_of_two.findings()[0].what, "node-3 is down");
     let and_a_zone = one_of_two.lose("b").findings();
     assert_eq!(
@@ -263,7 +263,7 @@ fn a_healed_zone_is_one_resolved_finding() {
     ] {
         let mut sites = Sites { healed: Some('b'), ..Sites::new(layout) };
         let held_up = vec![HeldUp { node: Some(NodeId(2)), reason: "node-2 is unreachable".into() }];
-        told(&mut sites.facts, 1).reaping = Reaping { waiting: 7, waiting_ms: 1, held_up };
+        report_mut(&mut sites.facts, 1).reaping = Reaping { waiting: 7, waiting_ms: 1, held_up };
         let past = sites.only();
         assert_eq!((past.is_past(), &*past.what), (true, what));
     }
@@ -273,7 +273,8 @@ fn a_healed_zone_is_one_resolved_finding() {
 fn a_drained_zone_is_one_note() {
     let mut sites = Sites::new("abcabc");
     for number in sites.numbers("b") {
-        told(&mut sites.facts, number).drain = Some(DrainStatus { since_ms: 0, coordinating: 0, hints: 0 });
+        report_mut(&mut sites.facts, number).drain =
+            Some(DrainStatus { since_ms: 0, coordinating: 0, hints: 0 });
     }
     let drained = sites.only();
     assert_eq!((&*drained.what, &*drained.command), ("zone b is drained", "node drain --zone b --undo"));
