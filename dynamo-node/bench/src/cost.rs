@@ -1,28 +1,28 @@
-//! Cost: what processes have used, as Linux accounts for it.
+//! Reads the resource usage of processes from `/proc`.
 
 use std::fs;
 use std::time::Duration;
 
-/// How often in the length of a turn it is looked whether servers are quiet.
+/// How many times per turn duration the servers are polled for idleness.
 const LOOKS_A_TURN: u32 = 6;
 
-/// Quiet servers use no more than this part of the time between two looks, and write no more than so many bytes.
+/// Between two polls, idle servers use at most 1/25 of a CPU and write at most `QUIET_BYTES`.
 const QUIET_PART: u32 = 25;
 const QUIET_BYTES: u64 = 256 * 1024;
 
-/// What processes have used since they began, all of them together.
+/// The combined resource usage of some processes since they started.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Cost {
     /// User and system time.
     pub(crate) cpu: Duration,
-    /// What they had written to the disk.
+    /// Bytes written to disk.
     pub(crate) written_bytes: u64,
-    /// What they have in memory now.
+    /// The current resident set size.
     pub(crate) memory_bytes: u64,
 }
 
 impl Cost {
-    /// Of these processes; one that is gone has used nothing.
+    /// Sums the usage of these processes. One that has exited counts as zero.
     pub(crate) fn of(processes: &[u32]) -> Self {
         processes.iter().fold(Self::default(), |sum, pid| {
             let read = |file: &str| fs::read_to_string(format!("/proc/{pid}/{file}")).unwrap_or_default();
@@ -34,14 +34,14 @@ impl Cost {
         })
     }
 
-    /// What was used since then, and the memory of now.
+    /// The usage since `before`. Memory stays an absolute figure.
     pub(crate) fn since(self, before: Self) -> Self {
         let written_bytes = self.written_bytes.saturating_sub(before.written_bytes);
         Self { cpu: self.cpu.saturating_sub(before.cpu), written_bytes, ..self }
     }
 
-    /// Waits until processes are quiet, for three turns at most, and says what they have used by then. Flushes and merges that are left
-    /// after a turn are part of its cost, and would slow the next system down.
+    /// Waits up to three turns for the processes to become idle, and returns their usage. Flushes and
+    /// compactions that outlast a turn are part of its cost, and would slow the next system down.
     pub(crate) async fn when_quiet(cost: impl Fn() -> Self, turn: Duration) -> Self {
         let (look, mut last) = (turn / LOOKS_A_TURN, cost());
         for _ in 0..3 * LOOKS_A_TURN {
@@ -56,9 +56,9 @@ impl Cost {
     }
 }
 
-/// In hundredths of a second, which is what Linux counts for programs on every usual machine.
+/// Assumes 100 clock ticks per second, as on all common Linux platforms.
 fn cpu(stat: &str) -> Duration {
-    // The name in brackets may itself hold brackets and blanks, so fields are counted from behind the last one.
+    // The process name may contain parentheses and spaces, so fields are counted from the last `)`.
     let after_name = stat.rsplit(')').next().unwrap_or_default();
     let ticks = after_name.split_whitespace().skip(11).take(2).flat_map(str::parse::<u64>);
     Duration::from_millis(10 * ticks.sum::<u64>())
@@ -90,7 +90,7 @@ mod tests {
             written_bytes: written_mib << 20,
             memory_bytes: 0,
         };
-        // A merge reads, then waits for the disk, and is over. What comes later is another turn's.
+        // A compaction uses CPU, then writes, then ends. Later usage belongs to the next turn.
         let seen =
             std::cell::RefCell::new([at(0, 0), at(30, 0), at(30, 8), at(30, 8), at(90, 9)].into_iter());
         let cost = || seen.borrow_mut().next().unwrap();

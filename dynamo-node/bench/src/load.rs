@@ -1,7 +1,7 @@
-//! Load: operations one after the other or at a fixed rate, and how long each took.
+//! Generates closed-loop or fixed-rate load, and records latencies.
 //!
-//! In the closed loop each worker begins its next operation when its last has ended. At a rate, an operation counts from when it was due, so
-//! that a system which holds its clients up does not look the faster for it.
+//! In a closed loop, each worker starts an operation when its previous one ends. At a fixed rate, latency is
+//! measured from the scheduled start, to avoid coordinated omission.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,41 +20,42 @@ use crate::workload::{Cell, Operation, Worker};
 /// An operation that takes longer has failed.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// So many operations can be under way at a rate.
+/// The maximum number of operations in flight at a fixed rate.
 const WORKERS_AT_A_RATE: u32 = 8_192;
 
-/// What one turn of a system has shown.
+/// The measurements of one system in one round.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Turn {
     pub(crate) done: Done,
     /// The measured successes of each worker.
     pub(crate) successes: Vec<usize>,
     pub(crate) took: Duration,
-    /// By all of its servers, from the first operation until they were quiet; the memory is that of the load's end.
+    /// The usage of all servers from the first operation until they were idle. Memory is sampled when the
+    /// load ends.
     pub(crate) used: Cost,
 }
 
-/// The operations of a turn.
+/// The operation counts and latencies of a turn.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Done {
-    /// How many succeeded, the warm-up included, and how many of them were puts.
+    /// Successful operations, including the warm-up. `puts` counts the writes among them.
     pub(crate) operations: usize,
     pub(crate) puts: u64,
-    /// Of those that succeeded after the warm-up.
+    /// The latencies of successful operations after the warm-up.
     pub(crate) latencies: Vec<Duration>,
-    /// How many failed after it.
+    /// Failures after the warm-up.
     pub(crate) failed: u64,
-    /// Compare-and-swap attempts after it that found another version.
+    /// Compare-and-swap conflicts after the warm-up.
     pub(crate) conflicts: u64,
-    /// What the first one said that failed.
+    /// The message of the first failure.
     pub(crate) complaint: Option<String>,
 }
 
-/// Measures everything that is wanted, and prints each cell as soon as it is known.
+/// Runs the selected benchmarks, and prints each cell as it completes.
 pub(crate) async fn measure(options: &Options) -> Result<(), Problem> {
     let directory = options.dir.clone().unwrap_or_else(std::env::temp_dir);
     let directory = tempfile::Builder::new().prefix("dynamo-bench-").tempdir_in(directory)?;
-    // Dropped before the directory in which they work.
+    // Must be dropped before their directory.
     let mut systems = System::start(options, directory.path()).await?;
     let report = Report::begin(options, &systems);
     let mut turn = 0;
@@ -86,7 +87,8 @@ fn gap(turns: &[Turn]) -> Duration {
         / u32::try_from(operations.max(1)).unwrap_or(u32::MAX)
 }
 
-/// The turns of each system. `gaps`: for each the time from one operation to the next; none in a closed loop.
+/// Runs all rounds and returns each system's turns. `gaps` has each system's interval between operations, or
+/// is empty for a closed loop.
 async fn take_rounds(
     systems: &mut [System],
     options: &Options,
@@ -100,7 +102,7 @@ async fn take_rounds(
         let mut order: Vec<_> = systems.iter_mut().zip(&mut turns).enumerate().collect();
         order.retain(|(_, (system, _))| system.runs(cell.workload));
         if round % 2 == 1 {
-            // So that nobody always follows the same one.
+            // Alternate the order, so that no system always runs after the same one.
             order.reverse();
         }
         for (at, (system, turns)) in order {
@@ -110,10 +112,10 @@ async fn take_rounds(
     Ok(turns)
 }
 
-/// When a worker's next operation is due, and how long after it the one after.
+/// The start of a worker's next operation and its interval. `None` in a closed loop.
 type Schedule = Option<(Instant, Duration)>;
 
-/// When a turn is measured.
+/// The measured part of a turn.
 #[derive(Debug, Clone, Copy)]
 struct Window {
     from: Instant,
@@ -121,7 +123,7 @@ struct Window {
 }
 
 impl Window {
-    /// What comes before it warms up.
+    /// Starts after a warm-up of a quarter of `duration`.
     fn after(start: Instant, duration: Duration) -> Self {
         let from = start + duration / 4;
         Self { from, to: from + duration }
@@ -147,7 +149,8 @@ async fn take_turn(
         })
     });
     let workers: Vec<_> = workers.collect();
-    // Making thousands of workers takes a while. Operations that came due meanwhile would all be sent at once.
+    // Start the clock only now: spawning thousands of workers is slow, and overdue operations would be sent
+    // in one burst.
     let (before, now) = (system.cost(), Instant::now());
     start.set(now)?;
     let window = Window::after(now, duration);
@@ -222,7 +225,6 @@ impl Done {
         self.complaint.get_or_insert(complaint);
     }
 
-    /// Both.
     pub(crate) fn add(&mut self, other: Self) {
         self.latencies.extend(other.latencies);
         self.operations += other.operations;

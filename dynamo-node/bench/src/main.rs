@@ -1,5 +1,4 @@
-//! dynamo-bench: what a put and a get cost on this machine, beside the least that the same work can cost, beside etcd and Redis,
-//! and beside another build of this store.
+//! Measures the cost of puts and gets, and compares it with a minimal baseline, etcd, Redis or another build.
 //!
 //! ```console
 //! $ cargo build --release -p dynamo-node -p dynamo-bench && target/release/dynamo-bench
@@ -7,17 +6,17 @@
 //!
 //! | module | purpose |
 //! |---|---|
-//! | `options` | what is measured: systems, workloads, rounds |
-//! | `workload` | which key each operation touches |
-//! | `system/` | one cluster of three under load, and how it is spoken to |
-//! | `baseline/` | three nodes that do nothing but the work |
-//! | `load` | a closed loop or a fixed rate, and how long each operation took |
-//! | `cost` | what processes have used: CPU, memory, disk |
-//! | `report` | the table |
+//! | `options` | the command line |
+//! | `workload` | generates operations and their keys |
+//! | `system/` | the three-node clusters under test, and their clients |
+//! | `baseline/` | a minimal replicated store |
+//! | `load` | closed-loop or fixed-rate load, and its latencies |
+//! | `cost` | CPU, memory and disk usage |
+//! | `report` | the result tables |
 //! | `wide_area/` | a separate run on three distant zones |
 //!
-//! Rounds are interleaved: each system gets its turn in each round, so that a machine which slows down slows all of them down.
-//! Only what was measured in one run is comparable.
+//! Each system takes one *turn* per round, so a slowdown of the machine affects all of them. Only figures
+//! from the same run are comparable.
 
 mod baseline;
 mod cost;
@@ -34,11 +33,10 @@ use clap::Parser;
 
 use crate::options::{Cli, Verb};
 
-// The baseline's nodes use what the store uses.
+// Baseline nodes use the same allocator as the store.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// What went wrong, in words.
 pub(crate) type Problem = Box<dyn std::error::Error + Send + Sync>;
 
 fn main() -> ExitCode {
@@ -62,7 +60,7 @@ fn run(measurement: impl Future<Output = Result<(), Problem>>) -> Result<(), Pro
     runtime.block_on(async {
         tokio::select! {
             ended = measurement => ended,
-            // Whatever runs is stopped, and its directory removed, when the measurement is dropped.
+            // Dropping the measurement stops its servers and removes their directory.
             _ = tokio::signal::ctrl_c() => Err("interrupted; all servers are stopped".into()),
         }
     })

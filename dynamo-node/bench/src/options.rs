@@ -1,4 +1,4 @@
-//! What is measured: systems, workloads, rounds.
+//! The command line, which selects systems, workloads and rounds.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -148,7 +148,7 @@ const SIZE: u64 = 1024;
 const IN_FLIGHT: u32 = 64;
 
 impl Options {
-    /// What is measured, in this order.
+    /// The benchmarks to run, in order.
     pub(crate) fn cells(&self) -> Vec<Cell> {
         if self.workloads.is_empty() && self.value_sizes.is_empty() && self.in_flights.is_empty() {
             return standard();
@@ -166,7 +166,7 @@ impl Options {
     }
 }
 
-/// Every workload in the middle, and from there one thing changed at a time.
+/// Every workload at the default settings, then puts and gets with one parameter varied at a time.
 fn standard() -> Vec<Cell> {
     let middle = Workload::value_variants().iter();
     let middle = middle.map(|&workload| Cell { workload, value_bytes: SIZE, in_flight: IN_FLIGHT });

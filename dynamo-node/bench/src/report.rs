@@ -1,4 +1,4 @@
-//! Report: the table, in Markdown that is read as easily without it.
+//! Prints results as aligned Markdown tables.
 
 use std::time::Duration;
 
@@ -6,10 +6,10 @@ use crate::load::{Done, Turn};
 use crate::options::Options;
 use crate::system::System;
 
-/// What another build of this store is called.
+/// The row label of the build given by `--before`.
 pub(crate) const BEFORE: &str = "before";
 
-/// What the baseline and this store are called.
+/// The row labels of the baseline and the build under test.
 pub(crate) const BASELINE: &str = "baseline";
 pub(crate) const STORE: &str = "this store";
 
@@ -17,7 +17,6 @@ const HEADINGS: [&str; 9] =
     ["", "CPU each", "to baseline", "per second", "p50", "p99", "p99.9", "memory", "disk per put"];
 const WIDTHS: [usize; 9] = [19, 9, 12, 10, 8, 8, 8, 8, 13];
 
-/// Prints one table after the other.
 pub(crate) struct Report {
     names: Vec<String>,
 }
@@ -29,19 +28,19 @@ struct Sum {
     cpu: Duration,
     written_bytes: u64,
     memory_bytes: u64,
-    /// CPU of an operation in each round, in microseconds.
+    /// CPU time per operation in each round, in microseconds.
     cpu_us: Vec<f64>,
 }
 
 impl Report {
-    /// Says on what, and for how long, everything is measured.
+    /// Prints the hardware, and the number and length of rounds.
     pub(crate) fn begin(options: &Options, systems: &[System]) -> Self {
         let (rounds, duration) = (options.rounds, options.duration);
         say(&format!("{}; {rounds} rounds of {duration:?} for each system", machine()));
         Self { names: systems.iter().map(|system| system.name.clone()).collect() }
     }
 
-    /// A table of one cell: for each system what it has shown in all of its turns.
+    /// Prints one cell's table, with a row per system.
     pub(crate) fn tell(&self, cell: impl std::fmt::Display, turns: &[Vec<Turn>]) {
         let measured = self.names.iter().zip(turns).filter(|(_, turns)| !turns.is_empty());
         let sums: Vec<_> = measured.map(|(name, turns)| (name.as_str(), Sum::of(turns))).collect();
@@ -66,7 +65,8 @@ impl Report {
         }
     }
 
-    /// Says where less was sent than was to be offered: latencies are then those of the load's own backlog.
+    /// Warns if the load generator fell short of the offered rate, because latencies then reflect its own
+    /// backlog.
     pub(crate) fn tell_shortfall(&self, turns: &[Vec<Turn>], gaps: &[Duration]) {
         for ((name, turns), gap) in self.names.iter().zip(turns).zip(gaps) {
             let Sum { done, took, .. } = Sum::of(turns);
@@ -106,7 +106,7 @@ impl Sum {
         self.done.latencies.len() as f64 / self.took.as_secs_f64().max(f64::MIN_POSITIVE)
     }
 
-    /// The latency that so many of a thousand operations did not exceed, in milliseconds.
+    /// The latency at this quantile, in milliseconds.
     fn ms_at(&self, per_mille: usize) -> f64 {
         let index = self.done.latencies.len() * per_mille / 1000;
         let latency = self.done.latencies.get(index).or(self.done.latencies.last());
@@ -132,7 +132,7 @@ impl Sum {
         ]
     }
 
-    /// What became of it since: below one is less. Of the CPU, the middle of all rounds, and where half of them lie.
+    /// A row of ratios to `before`. For CPU it shows the median and interquartile range over the rounds.
     fn beside(&self, before: &Self) -> [String; 9] {
         let ratio = |now: f64, then: f64| rounded(now / then);
         let ms = |per_mille| ratio(self.ms_at(per_mille), before.ms_at(per_mille));
@@ -143,7 +143,7 @@ impl Sum {
         let written = |sum: &Self| kib(sum.written_bytes) / kib(sum.done.puts);
         [
             format!("{STORE}/{BEFORE}"),
-            // A round in which something else was busy counts no more than any other.
+            // The median is robust against a round that other processes disturbed.
             rounded(quarter(2)),
             format!("({:.2}-{:.2})", quarter(1), quarter(3)),
             ratio(self.per_second(), before.per_second()),
@@ -198,7 +198,7 @@ fn kib(bytes: u64) -> f64 {
     bytes as f64 / 1024.0
 }
 
-/// Three digits, as far as they are behind the point.
+/// Rounds to about three significant digits, but keeps the whole integer part.
 pub(crate) fn rounded(number: f64) -> String {
     match number {
         _ if !number.is_finite() => "-".to_owned(),
@@ -208,13 +208,11 @@ pub(crate) fn rounded(number: f64) -> String {
     }
 }
 
-/// What is measured.
 #[expect(clippy::print_stdout, reason = "this is the output module of the program")]
 pub(crate) fn say(text: &str) {
     println!("{text}");
 }
 
-/// What stands in the way of it.
 #[expect(clippy::print_stderr, reason = "this is the output module of the program")]
 pub(crate) fn complain(text: &str) {
     eprintln!("{text}");

@@ -1,4 +1,4 @@
-//! Workload: which key each operation touches, and how.
+//! Generates the operations and keys of each workload.
 
 use std::fmt;
 
@@ -40,12 +40,11 @@ pub(crate) enum Workload {
     Set4000,
 }
 
-/// One line of the table.
+/// One benchmark: a workload with its value size and concurrency.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Cell {
     pub(crate) workload: Workload,
     pub(crate) value_bytes: u64,
-    /// Operations under way at once.
     pub(crate) in_flight: u32,
 }
 
@@ -68,7 +67,7 @@ impl Workload {
         }
     }
 
-    /// As the table has it.
+    /// The name shown in reports.
     pub(crate) fn words(self) -> &'static str {
         match self {
             Self::New => "puts of new keys",
@@ -102,7 +101,6 @@ impl fmt::Display for Cell {
     }
 }
 
-/// One operation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Operation {
     Put { key: String, how: How },
@@ -119,31 +117,30 @@ pub(crate) enum Change {
     Remove(String),
 }
 
-/// What a key is to those who write it.
+/// How a key is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum How {
-    /// It is written once.
+    /// Only once.
     New,
-    /// One writes it, in the place of what that one wrote last.
+    /// Repeatedly by one worker, which replaces its previous value.
     Again,
-    /// Many may write it. Of plain puts, the last one wins.
+    /// By any worker. Among plain puts, the last one wins.
     Shared,
 }
 
-/// How often a key was replaced before it counts as often overwritten: as many writes as a record of this store remembers.
+/// The initial overwrites per key, equal to the number of writes that a record remembers.
 pub(crate) const OVERWRITES: u32 = 64;
 
-/// The key that this worker alone writes over.
+/// The key that only this worker overwrites.
 pub(crate) fn overwritten_key(worker: u32) -> String {
     format!("overwritten:{worker}")
 }
 
-/// The keys of this size that are read. All of them together are no more than 32 MiB, so that a node has them in memory.
+/// The number of read keys for a value size. They total at most 32 MiB, so that they fit in a node's memory.
 pub(crate) fn read_keys(value_bytes: u64) -> u64 {
     (32 * 1024 * 1024 / value_bytes.max(1)).clamp(1, 2000)
 }
 
-/// One of the keys that are read.
 pub(crate) fn read_key(value_bytes: u64, number: u64) -> String {
     format!("read:{value_bytes}:{number}")
 }
@@ -158,11 +155,11 @@ pub(crate) fn member(number: u32) -> String {
     format!("{:016x}", u64::from(number).wrapping_mul(0x9e37_79b9_7f4a_7c15))
 }
 
-/// What one worker does, one operation after the other.
+/// Generates one worker's operations.
 #[derive(Debug)]
 pub(crate) struct Worker {
     cell: Cell,
-    /// Tells its turn from every other, so that new keys are new.
+    /// Keeps new keys unique across turns.
     turn: u32,
     number: u32,
     count: u64,
@@ -174,7 +171,6 @@ impl Worker {
         Self { cell, turn, number, count: 0, chance: u64::from(number) + 1 }
     }
 
-    /// The next operation.
     pub(crate) fn next(&mut self) -> Operation {
         self.count += 1;
         // Half of the workers begin with a put, the others with a get.

@@ -1,4 +1,4 @@
-//! The shortest run: it says nothing about speed, only that both are measured and do what they are asked.
+//! Smoke tests. They check that the benchmarks run, and assert nothing about speed.
 
 use std::process::Command;
 

@@ -1,9 +1,9 @@
-//! Large clusters: what gossip and a round of the core cost when there is nothing new, how long a plan takes, and how long a new version of
-//! the cluster metadata takes to be everywhere. `shared/docs/performance.md` has the command and its figures.
+//! Measures large clusters: the idle cost of gossip and the core, planning time, and how fast a metadata
+//! version spreads. `shared/docs/performance.md` has the command and its figures.
 //!
-//! One process of plain nodes, without clients, disks that fail or links that break. *By pairs alone*: nothing but digests and
-//! deltas is delivered, so that only the random pair of each round spreads the news; *by everything*: probes are
-//! delivered as well, and every message says which version its sender has. Time is looked at every 20 ms.
+//! All nodes run in one process, without clients or faults. *By pairs alone* delivers only digests and
+//! deltas, so only each round's random pair spreads the version. *By everything* also delivers probes, which
+//! carry their sender's version. The resolution is 20 ms.
 
 #![expect(clippy::indexing_slicing, reason = "positions are those of the nodes that were made")]
 
@@ -33,20 +33,18 @@ use shared::wire::cluster::Program;
 use shared::wire::look::Look;
 use shared::wire::plan::Change;
 
-/// How long peace is measured, after as long has passed for everything to settle, in microseconds.
+/// The length of the idle measurement, and of the warm-up before it.
 const PEACE_US: u64 = 5_000_000;
 
-/// When it is given up, in microseconds.
+/// How long to wait for the new version to spread.
 const PATIENCE_US: u64 = 60_000_000;
 
-/// How large a cluster is.
 #[derive(Clone, Copy)]
 struct Size {
     nodes: usize,
     partitions: u32,
 }
 
-/// What was found out.
 struct Measured {
     spread_us: u64,
     gossip_bytes: u64,
@@ -67,7 +65,7 @@ struct Town {
     pairs_alone: bool,
     gossip_bytes: u64,
     probe_bytes: u64,
-    /// How much real time all cores have taken.
+    /// Real time spent in all cores.
     in_cores: Duration,
 }
 
@@ -165,7 +163,7 @@ impl Town {
             let node = Node::new(town.now(position), me, Config::default(), durable, seed, &mut effects);
             town.nodes.push(node);
             town.perform(position, effects);
-            // Nobody starts at the same moment.
+            // Stagger the starts.
             let at_us = town.rng.below(1_000_000);
             town.arrange(at_us, position, Input::Tick);
         }
@@ -249,7 +247,7 @@ impl Town {
         }
     }
 
-    /// How long the first node takes to plan that another's weight is doubled.
+    /// Times the first node's plan for doubling another node's weight.
     fn plan(&mut self) -> Duration {
         let changes = vec![Change::Weight { node: self.nodes[1].me().name.clone(), weight: 2 }];
         let (now, mut effects, began) = (self.now(0), Effects::default(), std::time::Instant::now());
@@ -262,7 +260,7 @@ impl Town {
         took
     }
 
-    /// The first node learns of the next version, from the second.
+    /// Delivers the next metadata version to the first node, as if from the second.
     fn tell_news(&mut self) {
         let declared = Arc::clone(self.nodes[0].declared().expect("a member"));
         let state = declared.state.successor(declared.state.hash());

@@ -26,7 +26,7 @@ use crate::machine::name;
 use crate::rng::Rng;
 use crate::world::World;
 
-/// How often a deed is tried before it is given up.
+/// Attempts per action before it is abandoned.
 const TRIES_MAX: u32 = 4;
 
 impl Chore {
@@ -49,19 +49,18 @@ impl Chore {
     }
 }
 
-/// Who changes the ring in a run.
+/// The parameters of a run's administrators.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Government {
-    /// How many administrators there are.
     pub administrators: usize,
-    /// Whether a member may be lost for good, once: it counts as a disk that is gone.
+    /// Whether one member may be lost permanently, which counts as a lost disk.
     pub loses: bool,
-    /// Longest time between two deeds of one administrator, in milliseconds.
+    /// The longest pause between two actions of an administrator.
     pub think_ms: u64,
 }
 
 impl Government {
-    /// Draws one that goes with these misfortunes: of all disks, no more may be lost than W is there for.
+    /// Draws parameters that suit these faults, so that no more disks are lost than W tolerates.
     pub fn of(classes: &[Class], rng: &mut Rng) -> Self {
         let losing = [Class::Wipe, Class::Restore, Class::Damage];
         let loses = rng.chance(600) && losing.iter().all(|class| !classes.contains(class));
@@ -69,7 +68,7 @@ impl Government {
     }
 }
 
-/// What an administrator does next.
+/// An administrator's next step.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Deed {
     Stage(Vec<Change>),
@@ -84,11 +83,11 @@ enum Deed {
     Cancel(OperationId),
     Pause(bool),
     Limit(u64, u32),
-    /// What changes neither the ring nor any data, and goes on beside everything else.
+    /// A background task that changes neither the ring nor the workload's data.
     Chore(Chore),
 }
 
-/// What administrators do beside changing the ring.
+/// Admin requests other than ring changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Chore {
     Compare,
@@ -99,7 +98,6 @@ enum Chore {
     FinishUpgrade,
 }
 
-/// One administrator.
 #[derive(Debug, Default)]
 struct Administrator {
     todo: VecDeque<Deed>,
@@ -108,12 +106,11 @@ struct Administrator {
     tries: u32,
 }
 
-/// All of them.
 #[derive(Debug)]
 pub struct Administrators {
     government: Government,
     all: Vec<Administrator>,
-    /// Whether everything is healed, and only what is left open is done.
+    /// Whether the cluster is healed, so that only cleanup remains.
     is_tidying: bool,
     /// Whether they may still stop machines.
     has_faults: bool,
@@ -122,30 +119,29 @@ pub struct Administrators {
 }
 
 impl Administrators {
-    /// Administrators that have done nothing yet.
     pub fn new(government: Government) -> Self {
         let all = (0..government.administrators).map(|_| Administrator::default()).collect();
         Self { government, all, is_tidying: false, has_faults: true, leaves_mixed: false }
     }
 
-    /// Lets each think before the first deed.
+    /// Schedules each administrator's first action.
     pub fn wake_all(&mut self, world: &mut World) {
         self.leaves_mixed = world.setup.changes_replicas() && world.rng.chance(500);
         (0..self.all.len()).for_each(|number| self.think(world, number));
     }
 
-    /// From now on they stop no machines.
+    /// Forbids administrators to stop any more machines.
     pub fn end_faults(&mut self) {
         self.has_faults = false;
     }
 
-    /// From now on only what is left open is done.
+    /// Drops the queued actions and switches to cleanup.
     pub fn tidy(&mut self) {
         self.is_tidying = true;
         self.all.iter_mut().for_each(|one| one.todo.clear());
     }
 
-    /// An administrator goes on.
+    /// Runs an administrator's next action.
     pub fn act(&mut self, world: &mut World, number: usize) {
         let (is_tidying, restores_replicas) = (self.is_tidying, self.restores_replicas(world));
         let Some(one) = self.all.get_mut(number) else { return };
@@ -167,7 +163,7 @@ impl Administrators {
         }
     }
 
-    /// An administrator has waited long enough.
+    /// Handles the timeout of an admin request.
     pub fn no_verdict(&mut self, world: &mut World, number: usize, call: CallId) {
         if self.is_waiting(number, call) {
             world.sometimes.count("administrator not answered");
@@ -175,7 +171,7 @@ impl Administrators {
         }
     }
 
-    /// A call was answered.
+    /// Handles a reply, if an administrator is waiting for it.
     pub fn replied(&mut self, world: &mut World, call: CallId, reply: &Reply) {
         let Some(number) = (0..self.all.len()).find(|&number| self.is_waiting(number, call)) else { return };
         world.trace.line(world.now_us, None, || format!("administrator {number} is told: {reply:?}"));
@@ -188,7 +184,7 @@ impl Administrators {
                 let healthy = stays.filter(|share| !is_lost(share.node)).count();
                 self.done(world, number);
                 if healthy < replication::planned_factor(world, plan) {
-                    // What was staged by several would leave too few: nobody insists on that here.
+                    // The combined staged changes would leave too few healthy members, so discard them.
                     self.start_over(number);
                 }
             }
@@ -258,7 +254,7 @@ impl Administrators {
         }
     }
 
-    /// Tries again elsewhere, a few times.
+    /// Retries through a random member, up to `TRIES_MAX` attempts.
     fn again(&mut self, world: &mut World, number: usize) {
         let Some(one) = self.all.get_mut(number) else { return };
         one.waits = None;
@@ -289,7 +285,7 @@ impl Administrators {
     }
 }
 
-/// A commit succeeded: the version that says so carries the operation out, and nobody else's commit made that version.
+/// Checks that a committed version runs this operation, and that no other commit claimed the version.
 fn committed(world: &mut World, version: u64, operation: OperationId) {
     world.sometimes.count("change committed");
     let in_force = world.register.operation_of(version);
@@ -302,7 +298,7 @@ fn committed(world: &mut World, version: u64, operation: OperationId) {
     }
 }
 
-/// Mostly a member that runs.
+/// Picks a machine, usually a running member.
 fn whom(world: &mut World) -> usize {
     let running = |at: &usize| world.machine(*at).is_running();
     let members: Vec<usize> = world.members().into_iter().filter(running).collect();
@@ -312,7 +308,7 @@ fn whom(world: &mut World) -> usize {
     world.rng.pick(&members)
 }
 
-/// The names of machines of which this is true.
+/// The names of the machines that match a predicate.
 fn names(world: &World, is: impl Fn(usize) -> bool) -> Vec<Name> {
     let positions = (0..world.machines.len()).filter(|&at| is(at));
     positions.map(|at| world.machine(at).me.name.clone()).collect()
@@ -378,7 +374,7 @@ fn think_of(world: &mut World) -> VecDeque<Deed> {
         }
         (None, 13) if has_staged => todo.push_back(Deed::Clear),
         (None, 14..17) if has_staged => todo.extend([plan, commit]),
-        // Without having read the plan again: mostly stale.
+        // Commit without planning again, so the plan is usually stale.
         (_, 17) => todo.push_back(commit),
         _ => {
             let changes = changes(world);
@@ -391,7 +387,7 @@ fn think_of(world: &mut World) -> VecDeque<Deed> {
     todo
 }
 
-/// One change or two, of which none takes the last healthy copies.
+/// Draws one or two changes that leave enough healthy replicas.
 fn changes(world: &mut World) -> Vec<Change> {
     let (lost, healthy, waiting) = (lost(world), healthy(world), waiting(world));
     let n = usize::from(world.in_force().quorum.n());
@@ -436,7 +432,7 @@ fn give_up(rng: &mut Rng, lost: &[Name], healthy: &[Name], waiting: &[Name], n: 
     }
 }
 
-/// What a healed cluster still needs of an administrator.
+/// The admin actions that a healed cluster still needs.
 fn what_is_left(world: &mut World, restores_replicas: bool) -> VecDeque<Deed> {
     let state = world.in_force();
     let (is_paused, limits) = (state.limits.is_paused, state.limits);
@@ -453,7 +449,7 @@ fn what_is_left(world: &mut World, restores_replicas: bool) -> VecDeque<Deed> {
         return VecDeque::new();
     }
     if let Some(transition) = &state.transition {
-        // It may wait for the one that is lost: an operator would take it back then.
+        // The operation may be waiting for the lost node, in which case an operator would cancel it.
         let began_us = world.register.begun.get(&transition.operation).copied().unwrap_or(0);
         let is_late = world.now_us > began_us + 20_000_000;
         let is_given_up = lost.iter().all(|lost| {

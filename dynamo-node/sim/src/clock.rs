@@ -9,22 +9,22 @@ pub const EPOCH_MS: u64 = 1_800_000_000_000;
 /// The clocks of one machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Clock {
-    /// What the monotonic clock shows at the world's start, in microseconds.
+    /// The monotonic clock's reading at simulated time zero.
     pub monotonic_offset_us: u64,
-    /// How many microseconds a second it runs fast; never slow.
+    /// How fast the monotonic clock runs ahead. It never runs slow.
     pub drift_ppm: u64,
     /// How far the wall clock is off, in milliseconds.
     pub wall_offset_ms: i64,
 }
 
 impl Clock {
-    /// Both clocks at a time of the world.
+    /// Reads both clocks at a simulated time.
     pub fn read(&self, world_us: u64) -> Now {
         let monotonic_us = self.monotonic_offset_us + world_us + world_us * self.drift_ppm / 1_000_000;
         Now { monotonic: Instant(monotonic_us), wall: Timestamp(self.wall_ms(world_us)) }
     }
 
-    /// The first microsecond of the world at which the monotonic clock has reached an instant.
+    /// The earliest simulated time at which the monotonic clock reaches `instant`.
     pub fn world_us_at(&self, instant: Instant) -> u64 {
         let passed_us = instant.0.saturating_sub(self.monotonic_offset_us);
         let mut world_us = passed_us.saturating_mul(1_000_000) / (1_000_000 + self.drift_ppm);

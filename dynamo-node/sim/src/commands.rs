@@ -41,7 +41,7 @@ struct Operation {
     key: u64,
     began_us: u64,
     machine: usize,
-    /// Decided after the read. `None`: a GET, or the put is under way.
+    /// Decided after the read. `None` for a GET, or once the put is in flight.
     command: Option<Command>,
 }
 
@@ -100,10 +100,10 @@ impl KeyHistory {
     }
 }
 
-/// The clients, and what they were told.
+/// The clients and their histories.
 #[derive(Debug, Default)]
 pub(crate) struct Commands {
-    /// By the number of the alarm that each waits for. `None`: it is idle.
+    /// Keyed by the alarm that each client waits for. `None` for an idle client.
     clients: BTreeMap<u64, Option<Running>>,
     alarms: u64,
     operations: u64,
@@ -150,7 +150,8 @@ impl Commands {
         }
     }
 
-    /// Judges the reads that ended before a disk lost data. After that, the owner that two quorums share may have forgotten a write.
+    /// Checks the reads that ended before a disk lost data. After that, the owner that two quorums share may
+    /// have lost a write.
     pub(crate) fn check(&self, world: &mut World, data_lost_us: u64) -> Option<Violation> {
         self.keys.iter().find_map(|(key, history)| {
             let changes = history.possible_changes();

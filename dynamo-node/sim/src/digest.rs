@@ -11,13 +11,12 @@ impl Default for Digest {
 }
 
 impl Digest {
-    /// Takes in one number.
     pub fn absorb(&mut self, number: u64) {
         self.0 = (self.0.rotate_left(23) ^ number).wrapping_mul(0x9fb2_1c65_1e98_df25);
         self.0 ^= self.0 >> 29;
     }
 
-    /// Takes in bytes, and how many there are.
+    /// Hashes the length and the bytes.
     pub fn absorb_bytes(&mut self, bytes: &[u8]) {
         self.absorb(bytes.len() as u64);
         let (chunks, rest) = bytes.as_chunks::<8>();
@@ -25,7 +24,6 @@ impl Digest {
         rest.iter().for_each(|&byte| self.absorb(u64::from(byte)));
     }
 
-    /// The number.
     pub fn value(self) -> u64 {
         self.0
     }

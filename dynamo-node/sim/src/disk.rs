@@ -1,8 +1,8 @@
 //! A simulated store that runs the same functions as the real one (rule P2).
 //!
-//! An operation queues in its lane and is then *applied*, *written* to the OS and *synced*, by group commit.
-//! A crash keeps a random prefix of each lane's unsynced entries, which is deliberately harsher than a single
-//! journal.
+//! An operation queues in its lane (store shard) and is then *applied*, *written* to the OS and *synced*, by
+//! group commit. A crash keeps a random prefix of each lane's unsynced entries, which is deliberately harsher
+//! than a single journal.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -26,24 +26,23 @@ use crate::rng::Rng;
 /// How a node stops.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stop {
-    /// The process ends: what the operating system has is kept.
+    /// The process dies. Data written to the OS survives.
     Killed,
-    /// The power goes: only what is synced is sure to be kept.
+    /// The power fails. Only synced data is sure to survive.
     PowerLost,
 }
 
-/// Something told by the disk: a ticket and how durable it is.
+/// An operation and the durability that it has reached.
 pub type Reached = (Ticket, Durability);
 
-/// Rows with their objects.
 pub type Objects = Vec<(Row, Arc<Record>)>;
 
-/// One batch of rows on its way to the platter.
+/// An unsynced journal entry.
 #[derive(Debug)]
 struct Entry {
     lane: usize,
     ticket: Ticket,
-    /// What was asked for; `None`: told already.
+    /// The requested durability. `None` once it has been reported.
     durability: Option<Durability>,
     rows: Rows,
 }
@@ -54,7 +53,7 @@ enum Rows {
     Kept(Box<Kept>),
 }
 
-/// A copy of what is safe on a disk.
+/// A backup of a disk's synced contents.
 #[derive(Debug, Clone)]
 pub struct Copied {
     rows: MemoryStore,
@@ -64,23 +63,23 @@ pub struct Copied {
 /// One node's disk.
 #[derive(Debug)]
 pub struct Disk {
-    /// What reads see.
+    /// The applied rows, which reads see.
     pub live: MemoryStore,
-    /// What is safe.
+    /// The synced rows.
     pub durable: MemoryStore,
-    /// What the node kept of itself, safely.
+    /// The node's synced persistent state.
     pub kept: Option<Kept>,
-    /// Whether it was found to be a copy that lacks data. Each start hears of it until the node has kept something.
+    /// Whether the store detects that it was restored. Every start reports data loss until the node persists
+    /// its state again.
     pub is_known_copy: bool,
-    /// Who mints, in memory only.
+    /// The actor of each partition. Not persisted.
     pub minters: Minters,
-    /// How many times slower than usual it is; 1 is usual.
+    /// The latency multiplier, normally 1.
     pub slowness: u64,
     /// How long it takes to write a record, in microseconds.
     pub record_us: u64,
-    /// Whether there is no room.
     pub is_full: bool,
-    /// Whether there ever was none.
+    /// Whether the disk has ever been full.
     pub was_full: bool,
     lanes: Vec<Lane>,
     journal: Vec<Entry>,
@@ -95,22 +94,22 @@ struct Lane {
     free_at_us: u64,
 }
 
-/// What waits in a lane.
+/// An operation queued in a lane.
 #[derive(Debug)]
 pub enum Task {
     /// A read-merge-write.
     Run(LaneOp),
     /// A step of removing an old copy.
     Sweep(Sweep),
-    /// The raising of a partition's reap epoch.
+    /// Raises a partition's purge epoch.
     Raise(Raise),
-    /// A step of setting a partition aside.
+    /// A step of quarantining a partition.
     Quarantine(Quarantine),
-    /// The forgetting of what was set aside of a row, in its partition.
+    /// Deletes a row's quarantine entry.
     ForgetQuarantined(PartitionId, Row),
-    /// The mending of a leaf, in its partition.
+    /// Recomputes a Merkle leaf.
     MendLeaf(PartitionId, u32),
-    /// Nothing, in its turn.
+    /// A no-op that completes after the lane's earlier tasks.
     Barrier(PartitionId),
 }
 
@@ -134,7 +133,7 @@ impl Task {
         }
     }
 
-    /// Whether it is done even if there is no room: it makes some, or takes next to none.
+    /// Whether it runs on a full disk, because it frees space or needs almost none.
     fn makes_room(&self) -> bool {
         match self {
             Self::Run(op) => op.kind.makes_room(),
@@ -143,19 +142,17 @@ impl Task {
     }
 }
 
-/// What running the next operation of a lane brought.
+/// The result of a lane's task.
 #[derive(Debug)]
 pub struct Executed {
-    /// Which.
     pub ticket: Ticket,
-    /// What came of it; `None`: there is nothing to tell before it is synced.
+    /// `Ok(None)` if there is nothing to report before the sync.
     pub result: Result<Option<Outcome>, StoreFailure>,
-    /// A mutant: said to be synced at once.
+    /// The durability that `Mutant::SyncedTooEarly` reports immediately.
     pub synced_at_once: Option<Durability>,
 }
 
 impl Disk {
-    /// An empty disk with so many lanes.
     pub fn new(lanes: usize, mutant: Option<Mutant>) -> Self {
         let live = mutant::empty_store(mutant);
         Self {
@@ -176,7 +173,7 @@ impl Disk {
         }
     }
 
-    /// Puts a task into its lane; says which lane, and when to [`Self::execute`] its next.
+    /// Queues a task. Returns its lane and the time at which to call [`Self::execute`].
     pub fn submit(&mut self, ticket: Ticket, task: Task, now_us: u64, rng: &mut Rng) -> (usize, u64) {
         let at = task.partition().0 as usize % self.lanes.len();
         let delay_us = rng.between(5, 60) * self.slowness;
@@ -186,7 +183,7 @@ impl Disk {
         (at, lane.free_at_us)
     }
 
-    /// Runs no new task before this time. Reads go on.
+    /// Delays new tasks until this time. Reads are unaffected.
     pub(crate) fn stall(&mut self, until_us: u64) {
         self.lanes.iter_mut().for_each(|lane| lane.free_at_us = lane.free_at_us.max(until_us));
     }
@@ -196,7 +193,7 @@ impl Disk {
         rng.between(5, 100) * self.slowness
     }
 
-    /// How long a commit takes, in microseconds: until it is written, and from then until it is synced.
+    /// Draws the durations of a commit's write and of the sync after it.
     pub fn commit_us(&self, rng: &mut Rng) -> (u64, u64) {
         let has_record = |entry: &&Entry| match &entry.rows {
             Rows::Changes(changes) => changes.iter().any(|change| matches!(change, Change::Object { .. })),
@@ -209,14 +206,14 @@ impl Disk {
         )
     }
 
-    /// The hint that the next operation of a lane may forget: for whom, of which row, and what it says.
+    /// The owner, row and record of the hint that a lane's next operation may delete.
     pub fn about_to_forget(&self, lane: usize) -> Option<(NodeId, Row, Option<Arc<Record>>)> {
         let op = self.next_op(lane)?;
         let OpKind::ForgetIf { owner, .. } = op.kind else { return None };
         Some((owner, op.row.clone(), self.live.hinted(owner, &op.row)))
     }
 
-    /// The objects of an old copy that the next operation of a lane is about to remove: those from where it goes on.
+    /// The records of an old copy that a lane's next operation will delete.
     pub fn about_to_sweep(&self, lane: usize) -> Option<(PartitionId, Objects)> {
         let (_, Task::Sweep(step)) = self.lanes.get(lane)?.waiting.front()? else { return None };
         let limit = step.rows_max.max(1);
@@ -237,7 +234,7 @@ impl Disk {
         }
     }
 
-    /// The row that the next operation of a lane is on, if it is on one.
+    /// The row of a lane's next operation, if it has one.
     pub fn next_row(&self, lane: usize) -> Option<Row> {
         let op = self.next_op(lane)?;
         Some(op.row.clone())
@@ -249,7 +246,7 @@ impl Disk {
         if let OpKind::Vote { motion, .. } = &op.kind { Some(motion.clone()) } else { None }
     }
 
-    /// The row that the next operation of a lane may reap, and what lies there.
+    /// The row and record that a lane's next operation may purge.
     pub fn about_to_reap(&self, lane: usize) -> Option<(Row, Arc<Record>)> {
         let op = self.next_op(lane)?;
         let reaps = matches!(op.kind, OpKind::Reap { .. });
@@ -311,14 +308,14 @@ impl Disk {
         answer(query, rows).map_err(StoreFailure::from)
     }
 
-    /// Puts what a node keeps of itself into the journal.
+    /// Appends the node's persistent state to the journal.
     pub fn keep(&mut self, ticket: Ticket, kept: Box<Kept>) {
         let lane = self.lanes.len();
         let durability = Some(Durability::Synced);
         self.journal.push(Entry { lane, ticket, durability, rows: Rows::Kept(kept) });
     }
 
-    /// Begins a commit of everything in the journal, unless one is under way or there is nothing to commit.
+    /// Starts a group commit. Returns false if one is running or there is nothing to commit.
     pub fn begin_commit(&mut self) -> bool {
         let begins = self.committing.is_none() && self.journal.len() > self.written;
         if begins {
@@ -327,8 +324,8 @@ impl Disk {
         begins
     }
 
-    /// The commit under way has reached the operating system: what it has reached by that, and whether anybody wants
-    /// it synced. If nobody does, the commit is over.
+    /// Marks the running commit as written to the OS. Returns the completed buffered writes, and whether any
+    /// entry needs a sync. If none does, the commit ends.
     pub fn written(&mut self) -> (Vec<Reached>, bool) {
         self.written = self.committing.unwrap_or(self.written);
         let mut wants_sync = false;
@@ -349,12 +346,12 @@ impl Disk {
         (reached, wants_sync)
     }
 
-    /// Syncs what only waited in the operating system's buffer, unless a commit is under way and will do so.
+    /// Syncs buffered writes, unless a running commit will do so.
     pub fn flush(&mut self) -> Option<Vec<Reached>> {
         (self.committing.is_none() && self.written > 0).then(|| self.synced())
     }
 
-    /// Everything written is on the platter now: what that has reached.
+    /// Makes all written entries durable, and returns their completions.
     pub fn synced(&mut self) -> Vec<Reached> {
         let safe: Vec<Entry> = self.journal.drain(..self.written).collect();
         self.written = 0;
@@ -367,7 +364,7 @@ impl Disk {
         reached
     }
 
-    /// The node stops. Says how many unsafe entries were forgotten.
+    /// Simulates a crash. Returns the number of unsynced entries that were lost.
     pub fn stop(&mut self, how: Stop, rng: &mut Rng) -> usize {
         let safe = if how == Stop::Killed { self.written } else { 0 };
         let mut left: Vec<usize> =
@@ -385,7 +382,6 @@ impl Disk {
         forgotten
     }
 
-    /// Everything on it is gone.
     pub fn wipe(&mut self) {
         self.durable = mutant::empty_store(self.mutant);
         (self.kept, self.is_known_copy) = (None, false);
@@ -393,12 +389,12 @@ impl Disk {
         self.forget_memory();
     }
 
-    /// A copy of what is safe on it.
+    /// Backs up the synced contents.
     pub fn copy(&self) -> Copied {
         Copied { rows: self.durable.clone(), kept: self.kept.clone() }
     }
 
-    /// Everything on it is what it was when the copy was made. `is_known`: whether the store notices that it is one.
+    /// Rolls back to a backup. `is_known` is whether the store detects the rollback.
     pub fn restore(&mut self, Copied { rows, kept }: Copied, is_known: bool) {
         self.durable = rows;
         (self.kept, self.is_known_copy) = (kept, is_known);
@@ -407,12 +403,12 @@ impl Disk {
         self.forget_memory();
     }
 
-    /// Whether nothing is under way.
+    /// Whether no task is queued or unsynced.
     pub fn is_quiet(&self) -> bool {
         self.journal.is_empty() && self.lanes.iter().all(|lane| lane.waiting.is_empty())
     }
 
-    /// What is held of a row as an owner.
+    /// The record that the node stores as an owner, ignoring hints.
     pub fn object(&self, row: &Row) -> Option<&Record> {
         self.live.objects.get(row).map(AsRef::as_ref)
     }

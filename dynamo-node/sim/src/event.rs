@@ -13,88 +13,87 @@ use shared::wire::Protocol;
 
 use crate::links::Pair;
 
-/// Something that happens to a machine: only if it still lives the life in which it was arranged.
+/// An event on one machine. It is dropped if the incarnation that it was scheduled for has ended.
 #[derive(Debug)]
 pub(crate) enum Local {
     /// An encoded envelope arrives, in this protocol.
     Deliver(Protocol, Bytes),
-    /// A client, an onlooker or an administrator asks.
+    /// A client, status or admin request arrives.
     Ask(Box<Input>),
-    /// It wanted to be told the time.
+    /// The node's timer fires.
     Wake,
-    /// It is asked what it has counted.
+    /// The simulator polls the node's status and counters.
     Poll,
     /// The next operation of a lane is run.
     Lane(usize),
     /// A read is answered.
     Read(Ticket, Box<Query>),
-    /// The commit under way is written; if anybody wants it synced, that takes so many microseconds more.
+    /// The running commit reaches the OS. A sync, if needed, takes this many more microseconds.
     Written(u64),
-    /// The commit under way is synced.
+    /// The running commit is synced.
     Synced,
-    /// What was only buffered is to be synced.
+    /// Buffered writes are due to be synced.
     Flush,
-    /// The node is free for the next thing that waits for it.
+    /// The node is ready for its next queued event.
     Next,
 }
 
-/// Something that happens.
 #[derive(Debug)]
 pub(crate) enum Event {
-    /// To a machine, in one of its lives.
+    /// An event for one incarnation of a machine.
     Local { machine: usize, life: u64, what: Local },
-    /// A dial is through.
+    /// A connection attempt completes.
     Rise(Pair),
-    /// A silence is noticed.
+    /// A broken connection is detected.
     Fall(Pair),
-    /// An answer is back at whoever asked.
+    /// A reply reaches its caller.
     Replied(CallId, Box<Reply>),
-    /// Whoever drives the world wanted to be called.
+    /// A timer of the driver fires.
     Alarm(Alarm),
 }
 
-/// What whoever drives the world wants to be reminded of.
+/// A timer set by the simulation's driver.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Alarm {
-    /// A client goes on.
+    /// A client sends its next request.
     Client(usize),
-    /// A client has waited long enough for this call.
+    /// A client's call times out.
     Attempt(usize, CallId),
-    /// A client whose attempt failed tries again.
+    /// A client retries after a failed attempt.
     Again(usize, CallId),
-    /// The client that lists goes on, unless it has set a later alarm.
+    /// Wakes the scanner, unless it has set a later alarm.
     Scanner(u64),
-    /// The client of gateway commands that has set this alarm goes on.
+    /// Wakes the client of gateway commands that set this alarm.
     Command(u64),
-    /// The same for a client of conditional writes.
+    /// Wakes a client of conditional writes.
     Conditional(u64),
-    /// Such clients start on this key, or on the one whose turn it is.
+    /// Starts a burst of conditional writes on this key, or on the current one.
     Burst(Option<usize>),
-    /// The same as `Conditional` for a client of typed keys.
+    /// Wakes a client of typed keys.
     Typed(u64),
-    /// Such clients start on the key whose turn it is.
+    /// Starts a burst on the current typed key.
     TypedBurst,
-    /// The same as `Conditional` for a client in a race.
+    /// Wakes a racing client.
     Race(u64),
     /// A partition is being purged or moved, which is a good moment for a burst.
     Aim(PartitionId),
     /// A rolling upgrade takes its next step.
     Upgrade,
-    /// An administrator goes on.
+    /// An administrator takes its next action.
     Administrator(usize),
-    /// An administrator has waited long enough for this call.
+    /// An administrator's call times out.
     NoVerdict(usize, CallId),
-    /// A machine is lost for good.
+    /// A machine is lost permanently.
     Loss,
     /// A zone loses its disks, if the ring tolerates that now.
     ZoneLoss,
     /// The machine at this position is started again.
     Restart(usize),
-    /// A misfortune begins.
+    /// A scheduled fault begins.
     Begin(usize),
-    /// A misfortune ends.
+    /// A scheduled fault ends.
     End(usize),
-    /// A stretch of time is over.
+    /// The driver's wait ends.
     Pause,
 }
 
@@ -120,13 +119,13 @@ impl PartialOrd for Queued {
 }
 
 impl Ord for Queued {
-    /// The greatest is the one that happens first: by time, then in the order in which they were arranged.
+    /// Orders by time, then by insertion. Reversed, so that the max-heap yields the earliest event.
     fn cmp(&self, other: &Self) -> Ordering {
         (other.at_us, other.sequence).cmp(&(self.at_us, self.sequence))
     }
 }
 
-/// Everything arranged, in the order in which it will happen.
+/// The scheduled events, in time order.
 #[derive(Debug, Default)]
 pub(crate) struct Queue {
     heap: BinaryHeap<Queued>,
@@ -134,7 +133,7 @@ pub(crate) struct Queue {
 }
 
 impl Queue {
-    /// Arranges an event at a time of the world.
+    /// Schedules an event at a simulated time.
     pub(crate) fn push(&mut self, at_us: u64, event: Event) {
         self.arranged += 1;
         self.heap.push(Queued { at_us, sequence: self.arranged, event });

@@ -12,28 +12,28 @@ use crate::network::{Rule, RuleId, Side, What};
 use crate::rng::Rng;
 use crate::world::World;
 
-/// A class of misfortunes, switched on or off as a whole.
+/// A kind of fault, which a run enables or disables as a whole.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Class {
     /// Messages are lost.
     Loss,
     /// Messages arrive twice.
     Doubling,
-    /// Messages take long.
+    /// Messages are delayed.
     SlowNetwork,
-    /// A few messages arrive long after they were sent, mostly for a second time.
+    /// A few messages arrive very late, usually as duplicates.
     Stragglers,
-    /// Nothing gets through one way.
+    /// An asymmetric network partition.
     OneWay,
-    /// Two sides do not reach each other.
+    /// A network partition into two sides.
     Split,
-    /// Two machines do not reach each other, and everybody else reaches both.
+    /// Two machines cannot reach each other, but all others reach both.
     Rift,
-    /// The owners of a key are cut off from everybody else.
+    /// A key's owners are partitioned from the other nodes.
     OwnersAway,
-    /// Messages from some machines are held back and let go in another order.
+    /// Messages from some machines are held and released out of order.
     Clog,
-    /// A process ends without a word.
+    /// A process crashes.
     Kill,
     /// A machine loses power.
     PowerCut,
@@ -41,22 +41,20 @@ pub enum Class {
     Blackout,
     /// A disk is replaced by an empty one; once in a run.
     Wipe,
-    /// A disk is replaced by a copy of itself that was made earlier; once in a run.
+    /// A disk is rolled back to a backup; once in a run.
     Restore,
-    /// A disk is slow.
     SlowDisk,
-    /// A disk has no room.
     FullDisk,
-    /// A row cannot be read for a while.
+    /// Some rows are temporarily unreadable.
     Damage,
-    /// A process is stopped and continued.
+    /// A process is paused and resumed.
     Freeze,
     /// A wall clock jumps, by up to a year.
     ClockJump,
-    /// A node is told to leave its work to others, and later to do its share again: what comes before a planned restart. No
-    /// misfortune, but it falls together with them. Its runs are picked by their seeds.
+    /// A node is drained as for a planned restart, and later undrained. This is not a fault, but overlaps
+    /// with them. Enabled by seed number.
     Drain,
-    /// One machine, or all at once, come back under other addresses. Its runs are picked by their seeds.
+    /// One or all machines restart at new addresses. Enabled by seed number.
     Move,
     /// A zone and its clients are cut off from the others.
     ZoneCut,
@@ -67,7 +65,7 @@ pub enum Class {
 }
 
 impl Class {
-    /// Those that are drawn for each run.
+    /// The classes that each run enables at random.
     pub const ALL: [Self; 19] = [
         Self::Loss,
         Self::Doubling,
@@ -97,25 +95,25 @@ impl Class {
         matches!(self, Self::Wipe | Self::Restore | Self::Damage | Self::ZoneLoss)
     }
 
-    /// A shorter one of them would pass unnoticed.
+    /// The minimum duration. A shorter fault would have no effect.
     fn shortest_us(self) -> u64 {
-        // Only after they are called down do others coordinate in their place.
+        // Fallbacks coordinate only after the owners are marked down.
         if self == Self::OwnersAway { 2_000_000 } else { 100_000 }
     }
 
-    /// How long one of them lasts at most, where each class strikes so often.
+    /// The maximum duration, if each class occurs up to `often` times.
     fn longest_us(self, often: u64) -> u64 {
         let longest_us = 16_000_000 / often.max(2);
-        // Long enough for others to do without it.
+        // Long enough for the other nodes to proceed without the paused one.
         let longest_us = if self == Self::Freeze { longest_us * 2 } else { longest_us };
         longest_us.max(self.shortest_us() + 500_000)
     }
 }
 
-/// One misfortune.
+/// One injected fault. Machines and zones are given by index.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Misfortune {
-    /// Rules of the network.
+    /// These network rules apply.
     Network(Class, Vec<Rule>),
     /// A node stops and is started again.
     Stop(Vec<usize>, Stop),
@@ -127,51 +125,45 @@ pub enum Misfortune {
     Move(Vec<usize>),
     /// A node stops and is started again with an empty disk.
     Wipe(usize),
-    /// A copy of a disk is made, as it is on the platter.
+    /// A disk's synced contents are backed up.
     BackUp(usize),
-    /// A node stops and is started again with the copy of its disk.
+    /// A node restarts from its backup.
     Restore(usize),
-    /// A disk is so many times slower.
+    /// A disk slows down by this factor.
     SlowDisk(usize, u64),
-    /// A disk has no room.
     FullDisk(usize),
     /// Some rows cannot be read.
     Damage(usize),
-    /// A process is stopped and continued.
+    /// A process is paused and resumed.
     Freeze(usize),
-    /// A wall clock jumps by so many milliseconds.
+    /// A wall clock jumps by this many milliseconds.
     ClockJump(usize, i64),
-    /// A node is drained, and has its share again.
+    /// A node is drained, then undrained.
     Drain(usize),
 }
 
-/// A misfortune with its time.
+/// A fault with its simulated start time and duration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Scheduled {
-    /// When it begins, in microseconds of the world.
     pub at_us: u64,
-    /// How long it lasts, in microseconds.
     pub for_us: u64,
-    /// What happens.
     pub what: Misfortune,
 }
 
-/// Where misfortunes strike.
+/// The cluster and period for which faults are drawn.
 #[derive(Debug, Clone)]
 pub struct Theatre {
-    /// How many machines there are.
     pub nodes: usize,
-    /// How many zones they are in.
     pub zones: usize,
     /// The owners of each key that is used.
     pub owners: Vec<Side>,
-    /// How long misfortunes last, in microseconds.
+    /// The length of the fault phase.
     pub duration_us: u64,
-    /// At most how often each class strikes.
+    /// The maximum number of faults per class.
     pub often: u64,
 }
 
-/// The misfortunes of a run, and which rules they have put in force.
+/// A run's faults, and the network rules that they have added.
 #[derive(Debug, Default)]
 pub struct Schedule {
     /// In the order in which they were drawn.
@@ -180,7 +172,7 @@ pub struct Schedule {
 }
 
 impl Schedule {
-    /// Draws the misfortunes of these classes.
+    /// Draws random faults of these classes.
     pub fn draw(classes: &[Class], theatre: &Theatre, rng: &mut Rng) -> Self {
         let mut scheduled = Vec::new();
         for &class in classes {
@@ -195,7 +187,7 @@ impl Schedule {
                         let copied_us = at_us / 2;
                         let what = Misfortune::BackUp(machine);
                         scheduled.push(Scheduled { at_us: copied_us, for_us: 1, what });
-                        // Long enough after for something to have been reaped.
+                        // Late enough for tombstones to have been purged since the backup.
                         copied_us + (theatre.duration_us - copied_us) * rng.between(4, 9) / 10
                     }
                     _ => at_us,
@@ -206,7 +198,7 @@ impl Schedule {
         Self { scheduled, rules: Vec::new() }
     }
 
-    /// A misfortune begins.
+    /// Injects the fault with this index.
     pub fn begin(&mut self, number: usize, world: &mut World) {
         let Some(Scheduled { for_us, what, .. }) = self.scheduled.get(number).cloned() else { return };
         world.trace.line(world.now_us, None, || format!("begins: {what:?} for {} ms", for_us / 1_000));
@@ -255,7 +247,7 @@ impl Schedule {
         }
     }
 
-    /// A misfortune ends.
+    /// Ends the fault with this index.
     pub fn end(&mut self, number: usize, world: &mut World) {
         let Some(Scheduled { what, .. }) = self.scheduled.get(number).cloned() else { return };
         world.trace.line(world.now_us, None, || format!("ends: {what:?}"));
@@ -285,7 +277,7 @@ impl Schedule {
     }
 }
 
-/// Ends every misfortune: all machines run, all disks work, everybody reaches everybody.
+/// Ends all faults: restores the network and disks, and starts every machine.
 pub fn heal(world: &mut World) {
     world.network.heal();
     for position in 0..world.machines.len() {
@@ -298,7 +290,7 @@ pub fn heal(world: &mut World) {
     world.look_at_links();
 }
 
-/// What is healed may stay drained, as when the administrator forgets it: such a cluster works as well.
+/// Healing does not undrain a node, since the cluster must also work if an administrator forgets to.
 fn drain(world: &mut World, machine: usize, drain: bool) {
     let author = Author { name: "admin-of-restarts".to_owned(), serial: "99".to_owned() };
     world.ask(machine, |call| Input::Admin(call, author, Admin::Drain { drain }));

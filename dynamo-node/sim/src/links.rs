@@ -7,12 +7,10 @@ use std::collections::BTreeMap;
 
 use crate::rng::Rng;
 
-/// Two machines, the smaller position first.
+/// The indexes of two machines, in ascending order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Pair {
-    /// The smaller position.
     pub low: usize,
-    /// The greater.
     pub high: usize,
 }
 
@@ -22,13 +20,13 @@ impl Pair {
         Self { low: one.min(other), high: one.max(other) }
     }
 
-    /// All pairs of so many machines.
+    /// All pairs in a cluster of this size.
     pub fn all(machines: usize) -> impl Iterator<Item = Self> {
         (0..machines).flat_map(move |low| (low + 1..machines).map(move |high| Self { low, high }))
     }
 }
 
-/// The lives between which a link stands, in the order of its pair.
+/// The incarnations at both ends of a connection, in the order of its pair.
 pub type Lives = (u64, u64);
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -38,26 +36,24 @@ struct Link {
     falling: bool,
 }
 
-/// What is to happen to a link, and in how many microseconds.
+/// A pending change to a connection, with its delay in microseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Turn {
-    /// It is dialled.
     Rise(u64),
-    /// Its silence is noticed.
     Fall(u64),
 }
 
-/// Every link.
 #[derive(Debug, Default)]
 pub struct Links(BTreeMap<Pair, Link>);
 
 impl Links {
-    /// The lives between which a link stands, if it does.
+    /// The incarnations that are connected, if any.
     pub fn standing(&self, pair: Pair) -> Option<Lives> {
         self.0.get(&pair).and_then(|link| link.standing)
     }
 
-    /// What is to happen to a link that could stand between these lives (`None`: it could not), if it is not under way.
+    /// Starts the change that a connection needs, unless it is already pending. `possible` has the
+    /// incarnations that could connect now, if any.
     pub fn turn(&mut self, pair: Pair, possible: Option<Lives>, rng: &mut Rng) -> Option<Turn> {
         let link = self.0.entry(pair).or_default();
         match possible {
@@ -67,7 +63,7 @@ impl Links {
             }
             None if link.standing.is_some() && !link.falling => {
                 link.falling = true;
-                // Either the other end said goodbye, or the idle timeout has to tell.
+                // The peer either closed the connection, or the idle timeout has to detect the loss.
                 let soon = rng.chance(500);
                 Some(Turn::Fall(if soon {
                     rng.between(100, 20_000)
@@ -79,7 +75,7 @@ impl Links {
         }
     }
 
-    /// The dial is through: the lives of a link that this one replaces, if it stands now between these.
+    /// Completes a dial. Returns `None` if nothing changed, and otherwise the replaced connection, if any.
     pub fn rise(&mut self, pair: Pair, possible: Option<Lives>) -> Option<Option<Lives>> {
         let link = self.0.entry(pair).or_default();
         link.rising = false;
@@ -91,7 +87,7 @@ impl Links {
         Some(replaced)
     }
 
-    /// The silence is noticed: the lives between which the link stood, if it is lost now.
+    /// Closes a connection that is still broken, and returns its incarnations.
     pub fn fall(&mut self, pair: Pair, possible: Option<Lives>) -> Option<Lives> {
         let link = self.0.entry(pair).or_default();
         link.falling = false;

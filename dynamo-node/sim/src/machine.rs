@@ -17,60 +17,58 @@ use crate::event::Local;
 use crate::mutant::Mutant;
 use crate::world::{AddressBook, Snapshot};
 
-/// One machine.
 #[derive(Debug)]
 #[expect(
     clippy::struct_excessive_bools,
     reason = "each says what has happened to it, independently of the others"
 )]
 pub struct Machine {
-    /// Who its node is.
+    /// The node's identity.
     pub me: Me,
     /// The node, while it runs.
     pub node: Option<Box<Node>>,
-    /// Counts starts for the world, which is told the truth even where a wiped disk is not.
+    /// Incremented on every start and stop. Unlike `boot`, it survives a wipe.
     pub life: u64,
-    /// The last start, as its disk counts.
+    /// The latest boot number, according to the disk.
     pub boot: Boot,
-    /// How its store was found, or will be.
+    /// The state in which the next start finds the store.
     pub recovery: Recovery,
-    /// Its disk.
     pub disk: Disk,
-    /// A copy of its disk, with the last start by then.
+    /// A backup of the disk, and the boot number at that time.
     pub copy: Option<(Copied, Boot)>,
-    /// Whether it lacks what a disk before this one had acknowledged, as far as the world knows.
+    /// Whether it really lacks writes that it acknowledged on an earlier disk.
     pub lacks_data: bool,
-    /// What every other machine held when this one's node started.
+    /// The other machines' synced rows when this node started.
     pub(crate) held_by_others: Vec<(usize, Snapshot)>,
-    /// The ring that was in force then.
+    /// The ring when this node started.
     pub(crate) ring_at_start: Option<Ring>,
-    /// Whether its disk was ever replaced: by an empty one, or by an old copy.
+    /// Whether its disk was ever wiped or restored.
     pub was_wiped: bool,
-    /// Whether its disk was replaced since everybody was last seen to hold the same, so that it may lack what it once acknowledged.
+    /// Whether its disk was replaced since the cluster last converged, so that it may lack acknowledged
+    /// writes.
     pub may_lack_data: bool,
-    /// Whether it is lost for good, and never starts again.
+    /// Whether it is lost and cannot be started.
     pub is_destroyed: bool,
-    /// Whether it was given up for lost once, whatever became of it since.
+    /// Whether it was ever destroyed, even if it has been revived since.
     pub was_lost: bool,
-    /// The newest declared state that was in force here.
+    /// The newest metadata version that it has adopted.
     pub edition: Option<Edition>,
-    /// The highest start of it that another node has told it of, in this life.
+    /// Its highest boot number that a peer has reported to this incarnation.
     pub boot_heard: Boot,
-    /// Where its node believes the others to be.
+    /// The node's view of its peers' addresses.
     pub(crate) book: AddressBook,
-    /// Its clocks.
     pub clock: Clock,
-    /// Until when its process is stopped (and then continued), in microseconds of the world.
+    /// The simulated time at which its paused process resumes.
     pub frozen_until_us: u64,
-    /// Until when its node computes, in microseconds of the world.
+    /// The simulated time at which the node finishes its current input.
     pub busy_until_us: u64,
-    /// What has come meanwhile, in order.
+    /// The events that arrived while it was busy.
     pub(crate) waiting: VecDeque<Local>,
-    /// When it will next be told the time, in microseconds of the world.
+    /// The simulated time of its next tick.
     pub wake_us: Option<u64>,
-    /// How often it was told the time without having moved on.
+    /// The number of consecutive ticks that did not advance its deadline.
     pub idle_ticks: u32,
-    /// The randomness of its first start, for the mutant that uses it again.
+    /// The seed of its first start, for `Mutant::SeedReused`.
     pub first_seed: Option<[u8; 32]>,
 }
 
@@ -110,12 +108,11 @@ impl Machine {
         self.node.is_some()
     }
 
-    /// What its clocks show.
     pub fn now(&self, world_us: u64) -> Now {
         self.clock.read(world_us)
     }
 
-    /// What its disk kept for the next start.
+    /// Advances the boot number, and loads the persistent state for a start.
     pub fn durable(&mut self, mutant: Option<Mutant>) -> Durable {
         let kept = self.disk.kept.as_ref().filter(|_| mutant != Some(Mutant::StartsUncounted));
         self.boot = next_boot(self.boot, kept);
@@ -128,7 +125,7 @@ impl Machine {
     }
 }
 
-/// Who the node at a position is.
+/// The identity of the node at this index.
 pub fn me_at(position: usize, cluster: ClusterId, node: NodeId) -> Me {
     Me {
         cluster,
@@ -140,13 +137,13 @@ pub fn me_at(position: usize, cluster: ClusterId, node: NodeId) -> Me {
     }
 }
 
-/// Where the machine at a position is at first.
+/// The initial address of the machine at this index.
 pub(crate) fn address_at(position: usize) -> SocketAddr {
     let port = u16::try_from(position).map_or(u16::MAX, |position| 7_001 + position);
     SocketAddr::from((Ipv4Addr::LOCALHOST, port))
 }
 
-/// A name out of a text that is one.
+/// Parses a name, and panics if it is invalid.
 pub fn name(text: &str) -> Name {
     text.parse().expect("a plain name")
 }

@@ -8,90 +8,79 @@ use shared::level::Durability;
 use crate::history::WriteId;
 use crate::world::World;
 
-/// What a client wants done.
+/// A client's request, before it is sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Job {
-    /// The position of the place.
+    /// An index into `History::places`.
     pub place: usize,
-    /// What.
     pub deed: Deed,
     /// Whether only owners count.
     pub strict: Option<bool>,
-    /// R or W, on the scale of the history.
+    /// The normalised R or W.
     pub quorum: Option<u8>,
-    /// How long it waits in all, in milliseconds.
+    /// The total timeout, including retries.
     pub patience_ms: u64,
 }
 
-/// What is to be done to a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Deed {
-    /// Read it.
     Read {
-        /// Whether everything is healed.
+        /// Whether this is a final read, after healing.
         is_last: bool,
     },
-    /// Write it.
     Write {
-        /// What the writer has seen.
         context: Option<Remembered>,
-        /// Whether to delete.
         deletes: bool,
-        /// After how long the value expires, in milliseconds.
         lives_ms: Option<u64>,
-        /// How durably.
         durability: Option<Durability>,
-        /// Whether the context was changed on the way, so that it has to be refused.
+        /// Whether to tamper with the context, so that the write must be rejected.
         is_forged: bool,
     },
 }
 
-/// A context, and the writes that its holder saw with it.
+/// A context, and the writes that it covers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Remembered {
-    /// The receipt.
     pub context: Context,
-    /// What it was given for.
     pub seen: Vec<WriteId>,
 }
 
-/// What a client remembers of each place, the newest first.
+/// A client's saved contexts by key index, newest first.
 pub(crate) type Memory = BTreeMap<usize, VecDeque<Remembered>>;
 
-/// How clients behave in this run.
+/// The parameters of a run's plain clients.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Manners {
-    /// How many clients there are.
     pub clients: usize,
-    /// How many keys they use, the one in which the last writer wins not counted.
+    /// The number of keys with siblings. There is also one last-writer-wins key.
     pub keys: usize,
-    /// Longest time between two requests of one client, in milliseconds.
+    /// The longest pause between two requests of a client.
     pub think_ms: u64,
-    /// How many requests in a thousand are writes.
+    /// The share of requests that are writes.
     pub writes_per_mille: u64,
-    /// How many writes in a thousand are made without having read.
+    /// The share of writes that have no context.
     pub blind_per_mille: u64,
-    /// How many writes in a thousand delete.
+    /// The share of writes that are deletions.
     pub deletes_per_mille: u64,
-    /// How many reads in a thousand are followed at once by the deletion of what was read.
+    /// The share of reads that are followed by a deletion of the values read.
     pub clears_per_mille: u64,
-    /// How many values in a thousand expire after a while.
+    /// The share of values that have a TTL.
     pub expires_per_mille: u64,
-    /// How long clients keep to one half of the keys before they turn to the other, in milliseconds, so that what was deleted is
-    /// left alone for a while and written again; `None`: they use all of them.
+    /// Clients alternate between two halves of the keys with this period, so that deleted keys stay idle
+    /// before they are rewritten. `None` uses all keys throughout.
     pub season_ms: Option<u64>,
-    /// How long a client waits for an answer at most, in milliseconds.
+    /// The upper bound of a request's timeout.
     pub patience_max_ms: u64,
-    /// R and W of every request, owners only; `None`: drawn for each.
+    /// A strict R and W for all requests. `None` draws them per request.
     pub quorums: Option<(u8, u8)>,
-    /// Whether clients write again with the receipt of a write that left one value.
+    /// Whether clients reuse the context returned by a write that left no siblings.
     pub chains: bool,
     /// Whether some writes are buffered only.
     pub buffers: bool,
 }
 
 impl Manners {
-    /// What a client that remembers this wants to do next with one of so many places.
+    /// Draws a client's next request, given its saved contexts.
     pub(crate) fn think_of(&self, world: &mut World, places: usize, memory: Option<&Memory>) -> Job {
         let place = self.place(world, places);
         let memory = memory.and_then(|memory| memory.get(&place));
@@ -108,7 +97,7 @@ impl Manners {
         Job { place, deed, strict: Some(true), quorum, patience_ms }
     }
 
-    /// What a client that has just read a place wants to do next with it, if it wants to do away with it.
+    /// Sometimes returns a deletion of the values that a client has just read.
     pub(crate) fn clear(&self, world: &mut World, place: usize, context: &Remembered) -> Option<Job> {
         let rng = &mut world.rng;
         if !rng.chance(self.clears_per_mille) {

@@ -22,90 +22,90 @@ pub(crate) use messages::{hearing, replying, sending};
 pub(crate) use store::{empty_store, lags, minters_from_disk, raising, reached, run, storing};
 pub(crate) use typed::tamper;
 
-/// A mistake.
+/// A deliberate bug.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Mutant {
-    /// P2: the store says synced as soon as it has applied.
+    /// P2: the store reports a write as synced as soon as it is applied.
     SyncedTooEarly,
-    /// P1, C1: a start counts on with the actor that the disk remembers, from the count that the disk remembers.
+    /// P1, C1: a restarted node resumes the actor and counter that it finds on disk.
     ActorReused,
-    /// P1: every start of a node has the same randomness.
+    /// P1: every start of a node has the same random seed.
     SeedReused,
-    /// P1: a minter outlives the forgetting of what it wrote.
+    /// P1: an actor stays in use after a hint with its writes is deleted.
     MinterOutlivesForgetting,
-    /// P1: a bare write is shipped under the whole record's clock.
+    /// P1: only the newest sibling is replicated, under the whole record's clock.
     BareWriteShipped,
-    /// 4.4 as the paper has it: what one coordinator wrote before counts as seen by its next writer.
+    /// §4.4 without dots: a write supersedes all earlier writes of its coordinator.
     PlainVectors,
-    /// P2, C2: the lane puts what came in the place of what it has.
+    /// P2, C2: an incoming record overwrites the stored one instead of merging.
     MergeOverwrites,
     /// P3: a retry has another request id.
     RetryRenamed,
-    /// P3: a client vouches for a put that it has sent more than once.
+    /// P3: a client reports a retried put as never retried.
     RetrySaidToBeSentOnce,
-    /// P4: a context that claims what nobody saw is believed.
+    /// P4: a forged context is accepted.
     ForgedContextBelieved,
-    /// P7: absence always counts.
+    /// P7: "not found" counts from a replica that has not caught up.
     AbsenceAlwaysCounts,
-    /// P7: a comparison finds no differences.
+    /// P7: anti-entropy finds no differences.
     DifferencesHidden,
-    /// P3: what may have been written is said to be refused.
+    /// P3: an unknown outcome is reported as nothing written.
     UnknownSaidToBeRefused,
-    /// P8: a hint is forgotten when it is sent.
+    /// P8: a hint is deleted as soon as it is sent.
     HintForgottenWhenSent,
-    /// P8: what came to a hint since it was sent is forgotten with it.
+    /// P8: a hint is deleted even if it has changed since it was sent.
     ForgetsWhatCameSince,
-    /// P15: what a merge changes is left out of the Merkle leaves.
+    /// P15: merges do not update the Merkle leaves.
     LeavesForgotten,
-    /// P11: what was buffered is said to be synced.
+    /// P11: buffered writes are reported as synced.
     BufferedSaidToBeSynced,
-    /// C4: what cannot be read is taken for absent.
+    /// C4: a corrupt row reads as "not found".
     DamageIsAbsence,
-    /// 4.5: the first of the answers is the answer.
+    /// §4.5: a get returns the first response instead of merging all of them.
     RepliesNotMerged,
     /// P10: the digest of a far replica counts though the coordinator lacks its record.
     DigestTrusted,
-    /// M4: a node does not hear of its own later starts.
+    /// M4: a node ignores its higher boot numbers that peers report.
     BootsForgotten,
-    /// M5: a former member is not told that it is none any more.
+    /// M5: a former member gets no eviction notice.
     LeftUnsaid,
-    /// P12: a proposer puts its own wish through, whatever it finds accepted.
+    /// P12: a proposer ignores accepted values and proposes its own.
     IgnoresAccepted,
     /// P12: an acceptor takes a ballot below the one that it has promised.
     IgnoresBallots,
     /// P14: a new owner counts towards the old list too.
     CountsJoiners,
-    /// P14: a new owner calls itself complete at once.
+    /// P14: a new owner reports its transfer complete without fetching any data.
     FillsNothing,
     /// P14: when the replication factor changes, owners that stay count as complete.
     StayersSkipFilling,
     /// P14: a write needs the cluster's W of each list, whatever its length.
     OneWriteQuorum,
-    /// P14: an old copy goes without being compared.
+    /// P14: an old copy is deleted without verification.
     DropsEarly,
-    /// P8: hints for whoever is no owner any more are forgotten.
+    /// P8: hints for a former owner are discarded.
     ForgetsHintsOfLeavers,
-    /// P9: what was deleted is reaped after a while, whoever is away.
+    /// P9: tombstones are purged after a delay, even with members down.
     ReapsOnATimer,
-    /// P9: what was deleted is reaped though hints or old copies lay about.
+    /// P9: tombstones are purged while hints or old copies remain.
     ReapsOverLeftovers,
-    /// P9: a store takes in what was read before its reap epoch.
+    /// P9: a store accepts records that were read before its purge epoch.
     StampsIgnored,
-    /// P9: a store that was brought back from a copy goes on as if nothing had been.
+    /// P9: a restored store does not notice that it has missed purges.
     RestoresUnnoticed,
-    /// P2: reads see what is safe, now and then, and not what was applied.
+    /// P2: some reads see only synced data instead of all applied data.
     ReadsLagBehind,
-    /// The conflict index is not kept.
+    /// The conflict index is not maintained.
     ConflictsForgotten,
-    /// The index of what could be reaped is not kept.
+    /// The index of purgeable records is not maintained.
     GarbageForgotten,
-    /// M4: a start takes the next number of its own disk, whatever others have heard of.
+    /// M4: a node takes its boot number from its own counter, ignoring what peers have reported.
     StartsUncounted,
-    /// P7: that a store lacks data stays noted when it is refilled.
+    /// P7: the data loss flag stays set after a rebuild.
     LackStaysNoted,
-    /// What takes longer than the first wait is begun again for ever.
+    /// Timeouts never back off, so slow work restarts forever.
     NeverWaitsLonger,
-    /// P5: whoever coordinates decides by its own clock what has expired.
+    /// P5: a coordinator decides expiry by its own clock.
     OwnClockDecides,
     /// P5: a replica does not report that it holds a higher stamp.
     HidesHigherStamp,
@@ -113,19 +113,19 @@ pub enum Mutant {
     TtlChangeIsAWrite,
     /// P5: a coordinator stamps above what it holds, so that a late duplicate wins.
     RestampsDuplicates,
-    /// An idle node tells its digest without a pause.
+    /// An idle node gossips continuously.
     GossipsWithoutPause,
-    /// A node goes on saying what it said of the others when it was first asked.
+    /// A node's status never changes after its first report.
     StatusGrowsOld,
-    /// A page of keys lacks its last.
+    /// A page of keys omits its last key.
     ListsTooFewKeys,
     /// P16: a scan lists its coordinator's replica alone.
     ScansOneReplica,
     /// P16: replicas leave deletions out of a scan.
     ScanOmitsTombstones,
-    /// A member is dialled where it was declared, whatever it says.
+    /// A member is dialled at its address in the metadata, even after it announces a new one.
     IgnoresNewAddresses,
-    /// A node that has nothing to report yet calls a change of the ring stalled.
+    /// A node with no progress to report yet reports the ring change as stalled.
     CallsWaitingStalled,
     /// P17: a client checks a condition, and then writes without it.
     ReadThenWrite,
@@ -170,7 +170,7 @@ pub enum Mutant {
 }
 
 impl Mutant {
-    /// Those that seeds catch, with their names and the checks that are meant to catch them.
+    /// The mutants that seeds catch, with their names and the checks that should catch them.
     pub const ALL: &'static [(Self, &'static str, &'static [Check])] = &[
         (Self::SyncedTooEarly, "synced-too-early", &[Check::Survival]),
         (Self::ActorReused, "actor-reused", &[Check::OneDotOneWrite, Check::Survival]),
@@ -248,12 +248,11 @@ impl Mutant {
         (Self::FreesOutrankedTurn, "frees-outranked-turn", &[Check::OneOrder]),
     ];
 
-    /// The mutant of that name.
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.iter().find(|(_, known, _)| *known == name).map(|(mutant, _, _)| *mutant)
     }
 
-    /// What it is called.
+    /// Its name for `--mutant`.
     pub fn name(self) -> &'static str {
         Self::ALL.iter().find(|(mutant, _, _)| *mutant == self).map_or("", |(_, name, _)| name)
     }

@@ -25,10 +25,8 @@ impl fmt::Debug for Hold {
 pub struct Side(u32);
 
 impl Side {
-    /// Every machine.
     pub const ALL: Self = Self(u32::MAX);
 
-    /// These machines.
     pub fn of(machines: impl IntoIterator<Item = usize>) -> Self {
         Self(machines.into_iter().fold(0, |set, machine| set | bit(machine)))
     }
@@ -39,7 +37,6 @@ impl Side {
         Self(!self.0)
     }
 
-    /// Whether a machine is one of them.
     pub fn contains(self, machine: usize) -> bool {
         self.0 & bit(machine) != 0
     }
@@ -52,60 +49,48 @@ fn bit(machine: usize) -> u32 {
 /// What a rule does to a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum What {
-    /// It takes longer, by a random time between these, in microseconds.
+    /// Adds a random delay in this range.
     Delay {
-        /// At least.
         min_us: u64,
-        /// At most.
         max_us: u64,
     },
-    /// It is lost so many times in a thousand.
+    /// Drops it with this probability.
     Lose {
-        /// In a thousand.
         per_mille: u64,
     },
-    /// It arrives twice so many times in a thousand.
+    /// Duplicates it with this probability.
     Double {
-        /// In a thousand.
         per_mille: u64,
     },
-    /// So many times in a thousand it arrives a second time, or only then, long after it was sent: up to so many microseconds.
+    /// With this probability, delivers it or a duplicate up to `max_us` late.
     Straggle {
-        /// In a thousand.
         per_mille: u64,
-        /// How late at most.
         max_us: u64,
     },
-    /// It never arrives, and no link lasts.
+    /// Drops all messages, and breaks the connection.
     Cut,
-    /// The same for requests between clients and nodes. It does nothing to messages.
+    /// Drops client requests. Peer messages are unaffected.
     CutClients,
-    /// It is held back until this time of the world, in microseconds, and then arrives.
+    /// Holds it until this simulated time.
     Clog {
-        /// When it is let go.
         until_us: u64,
     },
 }
 
-/// What happens to messages from one side to another.
+/// A fault on messages from one set of machines to another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rule {
-    /// Who sends.
     pub from: Side,
-    /// To whom.
     pub to: Side,
-    /// What happens.
     pub what: What,
 }
 
-/// Names a rule that was added.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RuleId(u64);
 
-/// What becomes of one message.
+/// Whether and when a message arrives.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fate {
-    /// It is lost.
     Lost,
     /// It arrives at this time.
     Once(u64),
@@ -113,7 +98,7 @@ pub enum Fate {
     Twice(u64, u64),
 }
 
-/// The rules in force.
+/// The active network rules.
 #[derive(Debug, Default)]
 pub struct Network {
     /// Whether messages with records are lost while small ones pass, as on a path that drops large packets.
@@ -123,24 +108,22 @@ pub struct Network {
 }
 
 impl Network {
-    /// Puts a rule in force.
     pub fn add(&mut self, rule: Rule) -> RuleId {
         self.added += 1;
         self.rules.push((RuleId(self.added), rule));
         RuleId(self.added)
     }
 
-    /// Takes a rule out of force.
     pub fn remove(&mut self, id: RuleId) {
         self.rules.retain(|(other, _)| *other != id);
     }
 
-    /// Takes all rules out of force but the first, which says how long messages usually take.
+    /// Removes all rules but the first, which sets the normal latency.
     pub fn heal(&mut self) {
         self.rules.retain(|(id, _)| *id == RuleId(1));
     }
 
-    /// Whether nothing at all gets from one machine to another.
+    /// Whether all messages in this direction are dropped.
     pub fn is_cut(&self, from: usize, to: usize) -> bool {
         self.concerning(from, to).any(|rule| rule.what == What::Cut)
     }
@@ -150,7 +133,7 @@ impl Network {
         self.rules.iter().any(|(_, rule)| rule.what == What::CutClients && rule.from.contains(machine))
     }
 
-    /// What becomes of a message that is sent now.
+    /// Applies the rules to a message that is sent now.
     pub fn fate(&self, from: usize, to: usize, now_us: u64, rng: &mut Rng) -> Fate {
         let (mut start_us, mut doubled) = (now_us, false);
         let (mut first_us, mut second_us) = (0, 0);

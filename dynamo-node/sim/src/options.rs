@@ -17,15 +17,12 @@ use crate::rng::Rng;
 use crate::setup::Setup;
 use crate::typed;
 
-/// What a run is, in full. A seed stands for one of these.
+/// The full configuration of a run, normally derived from its seed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a switch of its own")]
 pub struct Options {
-    /// All chance.
     pub seed: u64,
-    /// The cluster.
     pub setup: Setup,
-    /// The clients.
     pub manners: Manners,
     /// The clients of conditional writes, if there are any.
     pub conditional: Option<Profile>,
@@ -33,30 +30,29 @@ pub struct Options {
     pub typed: Option<typed::Profile>,
     /// Races on a healthy cluster. They replace all other clients, faults and administrators.
     pub races: Option<crate::races::Profile>,
-    /// Which misfortunes there are.
+    /// The enabled fault classes.
     pub classes: Vec<Class>,
-    /// At most how often each class of them strikes.
+    /// The maximum number of faults per class.
     pub often: u64,
-    /// Who changes the ring meanwhile; `None`: nobody.
+    /// `None` if the ring never changes.
     pub government: Option<Government>,
-    /// How long they last, in microseconds.
+    /// The length of the fault phase.
     pub duration_us: u64,
-    /// Whether more is asked than what clients were told: listings, service while a member is away, and what nodes believe of themselves.
+    /// Whether to also check listings, availability with a member down, and node status.
     pub is_thorough: bool,
-    /// Whether it was made rougher.
+    /// Whether `--rough` was applied.
     pub is_rough: bool,
-    /// Whether it was focused on updates.
+    /// Whether `--conditional` was applied.
     pub is_focused: bool,
-    /// Whether it was focused on typed keys.
+    /// Whether `--typed` was applied.
     pub is_focused_on_types: bool,
-    /// The mistake that the cluster makes.
     pub mutant: Option<Mutant>,
-    /// After so many events the first phase ends, whatever the time.
+    /// The fault phase ends early after this many events.
     pub events_max: u64,
 }
 
 impl Options {
-    /// The standard swarm: what this seed stands for.
+    /// The default configuration for a seed.
     pub fn of_seed(seed: u64) -> Self {
         if seed % 11 == 6 { Self::with_races(seed) } else { Self::with_faults(seed) }
     }
@@ -71,13 +67,13 @@ impl Options {
         if rng.chance(250) { options.across_zones() } else { options }
     }
 
-    /// The same on a LAN and with a fixed N.
+    /// A run with faults, on a LAN and with a fixed N.
     fn on_a_lan(seed: u64) -> Self {
         let typed = typed::Profile::draw(&mut Rng::new(seed ^ 0x0c4d_7e55));
         Self { typed: Some(typed), ..Self::without_types(seed) }
     }
 
-    /// The same without the typed workload.
+    /// Like [`Self::on_a_lan`], without the typed workload.
     fn without_types(seed: u64) -> Self {
         let mut options = Self::without_updates(seed);
         let mut rng = Rng::new(seed ^ 0x0ca5_9a05);
@@ -100,7 +96,7 @@ impl Options {
         Self { conditional: Some(profile), ..options }
     }
 
-    /// The same without conditional writes, and always with N=3.
+    /// Like [`Self::without_types`], without conditional writes and always with N=3.
     fn without_updates(seed: u64) -> Self {
         let (mut options, mut rng) = Self::plain(seed);
         let is_brought_back = seed % 10 == 5;
@@ -114,7 +110,7 @@ impl Options {
             options.bring_back(&mut rng);
         }
         options.is_thorough = true;
-        // Another stream again: what is drawn here changes nothing else.
+        // A separate random stream, so that these draws affect no others.
         let mut rng = Rng::new(seed ^ 0x7a41_e7e5);
         if rng.chance(500) {
             options.setup = options.setup.varied(&mut rng);
@@ -124,9 +120,9 @@ impl Options {
             options.setup.learns_addresses = true;
         }
         if seed % 101 == 13 {
-            // More than fit into one message of a comparison, or move at once.
+            // More partitions than fit in one anti-entropy message, or move concurrently.
             options.setup.partitions = if options.government.is_some() { 128 } else { 1_024 };
-            // Rounds of comparisons in small messages, every second, would be more than a slow node can do.
+            // A slow node could not finish an anti-entropy round every second with small messages.
             options.setup.config.compare_window = 16;
         }
         options.setup.config.shards = ShardCount::up_to(match seed % 9 {
@@ -137,22 +133,22 @@ impl Options {
         });
         let quorum = options.setup.quorum;
         if quorum.w() == 1 {
-            // What one disk has confirmed is lost with it.
+            // At W=1, losing a disk loses acknowledged writes.
             options.classes.retain(|class| !matches!(class, Class::Wipe | Class::Restore | Class::Damage));
         }
         if let Some(government) = options.government.as_mut().filter(|_| quorum.r().min(quorum.w()) == 1) {
-            // A change of the ring waits for every owner then (rule P14), and would wait for one that is lost for ever.
+            // A ring change then waits for every owner (rule P14), so a lost one would block it forever.
             government.loses = false;
         }
         options
     }
 
-    /// A disk is replaced by its copy after things were reaped, in partitions that hold other keys, too: with few misfortunes
-    /// beside, since whoever is away holds reaping up.
+    /// Restores a backup after purges, in partitions that also hold other keys. Other faults are rare, since
+    /// a node that is down blocks purging.
     fn bring_back(&mut self, rng: &mut Rng) {
         self.setup.partitions = 8;
         self.manners.keys += 16;
-        // Of all disks, no more may be lost than W is there for.
+        // Lose no more disks than W tolerates.
         self.classes.retain(|class| !matches!(class, Class::Wipe | Class::Restore) && rng.chance(300));
         self.classes.push(Class::Restore);
         self.often = 1;
@@ -178,9 +174,9 @@ impl Options {
         quorum.r().min(quorum.w()) > 1 && self.setup.replication_factors.iter().all(|&n| n >= 3)
     }
 
-    /// The same without anything being reaped, and what is left of its chance.
+    /// The base options, without purging. Also returns the generator for further draws.
     fn plain(seed: u64) -> (Self, Rng) {
-        // Another stream than the run's, so that the options can be changed by hand without changing all chance.
+        // A separate stream from the run's, so that editing the options does not shift the run's draws.
         let mut rng = Rng::new(seed ^ 0x5eed_0b71_0ce5);
         let mut setup = Setup::of(rng.pick(&[3, 3, 4, 5, 5]));
         setup.partitions = rng.pick(&[8, 16]);
@@ -229,7 +225,7 @@ impl Options {
         (options, rng)
     }
 
-    /// What was deleted is reaped in this run: much is deleted, left alone for a while, and written again.
+    /// Enables purging. Clients delete many keys, leave them idle and then rewrite them.
     fn reap(&mut self, rng: &mut Rng) {
         self.setup = self.setup.clone().reaping();
         self.setup.config.reap_rows = rng.pick(&[1, 1_024]);
@@ -247,7 +243,7 @@ impl Options {
         }
     }
 
-    /// The same, longer and rougher: for a night's batch, not for every test run.
+    /// Makes the run longer, with more faults. Meant for nightly batches.
     #[must_use]
     pub fn rougher(mut self) -> Self {
         let mut rng = Rng::new(self.seed ^ 0x0709_4e55);
@@ -268,7 +264,7 @@ impl Options {
         self
     }
 
-    /// The same with few plain requests, many updates and more faults.
+    /// Switches to few plain requests, many updates and more faults.
     #[must_use]
     pub fn focused_on_updates(mut self) -> Self {
         let mut rng = Rng::new(self.seed ^ 0x00f0_c05e);
@@ -280,7 +276,7 @@ impl Options {
         self
     }
 
-    /// The same with few plain requests, many on typed keys and more faults.
+    /// Switches to few plain requests, many typed ones and more faults.
     #[must_use]
     pub fn focused_on_types(mut self) -> Self {
         let mut rng = Rng::new(self.seed ^ 0x00f0_c4d7);
@@ -302,7 +298,7 @@ impl Options {
         (self.manners.clients, self.manners.think_ms) = (2, 1_000);
     }
 
-    /// The runs in which a mutant has its chance: with the misfortunes that bring it out, and no others.
+    /// A run with only the faults that expose this mutant.
     pub fn for_mutant(seed: u64, mutant: Mutant) -> Self {
         let (plain, _) = Self::plain(seed);
         let mut options = Self { mutant: Some(mutant), ..plain };

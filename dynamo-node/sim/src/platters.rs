@@ -9,8 +9,7 @@ use shared::id::{Name, RequestId};
 use crate::machine::Machine;
 use crate::world::World;
 
-/// By which requests everything was written that could be read, what is kept for others included and what was set aside not; and
-/// on whose disk it lies.
+/// The request id of every stored sibling, with its node's name. Includes hints but not quarantined records.
 pub fn written(world: &World) -> BTreeSet<(RequestId, &Name)> {
     let mut written = BTreeSet::new();
     for machine in concerned(world) {
@@ -26,7 +25,7 @@ pub fn written(world: &World) -> BTreeSet<(RequestId, &Name)> {
     written
 }
 
-/// What still waits to be reaped on the disks of owners, by all clocks, if anything does.
+/// Describes a record on a member that is due for purging by every clock, if any.
 pub fn unreaped(world: &World) -> Option<String> {
     let state = world.in_force();
     let earliest = world.machines.iter().map(|machine| machine.now(world.now_us).wall).min()?;
@@ -51,7 +50,8 @@ pub fn unreaped(world: &World) -> Option<String> {
     Some(format!("{name} still has {garbage:?} of {row:?}"))
 }
 
-/// Who still holds a deleted row. One with a timestamp ahead of some clock has to stay (rule P5).
+/// Describes a node that still holds a deleted row, if any. A row with a timestamp ahead of some clock has to
+/// stay (rule P5).
 pub(crate) fn unpurged(world: &World, row: &Row) -> Option<String> {
     let earliest = world.machines.iter().map(|machine| machine.now(world.now_us).wall).min()?;
     concerned(world).find_map(|machine| {
@@ -61,8 +61,8 @@ pub(crate) fn unpurged(world: &World, row: &Row) -> Option<String> {
     })
 }
 
-/// The machines whose disks concern anybody: whoever was given up for lost and came back keeps what it has, and tells nobody; so
-/// does who was dismissed, and who has left and was brought back from a copy.
+/// The machines whose disks must converge. Lost nodes, dismissed joiners and former members restored from a
+/// backup are exempt, since they keep their data but never serve it.
 fn concerned(world: &World) -> impl Iterator<Item = &Machine> {
     let state = world.in_force();
     let concerns = |machine: &&Machine| {
@@ -72,13 +72,13 @@ fn concerned(world: &World) -> impl Iterator<Item = &Machine> {
     world.machines.iter().filter(|machine| !machine.was_lost).filter(move |machine| concerns(machine))
 }
 
-/// What keeps the disks from being equal, if anything does.
+/// Describes the first inconsistency among the disks, if any.
 pub fn differences(world: &World) -> Option<String> {
     differences_without(world, None)
 }
 
-/// The same for all but one machine that is away: for it hints may be kept, and copies that are no owner's any more, since they go only
-/// when all owners have what is in them.
+/// Like [`differences`], ignoring one machine that is down. Hints for it may remain. So may old copies, whose
+/// deletion needs all owners.
 pub fn differences_without(world: &World, away: Option<usize>) -> Option<String> {
     let state = world.in_force();
     let away = away.map(|away| world.machine(away).me.node);

@@ -5,7 +5,6 @@
 pub struct Rng([u64; 4]);
 
 impl Rng {
-    /// The stream of a seed.
     pub fn new(seed: u64) -> Self {
         let mut state = seed;
         let mut splitmix = || {
@@ -37,7 +36,7 @@ impl Rng {
         (u128::from(self.draw()) << 64) | u128::from(self.draw())
     }
 
-    /// 256 bits: what a runtime hands to a node that starts.
+    /// The 256-bit seed for a starting node.
     pub fn draw_seed(&mut self) -> [u8; 32] {
         let mut seed = [0; 32];
         for chunk in seed.chunks_mut(8) {
@@ -46,30 +45,30 @@ impl Rng {
         seed
     }
 
-    /// A number below `bound`; zero if there is none below it.
+    /// A number below `bound`, or zero if `bound` is zero.
     pub fn below(&mut self, bound: u64) -> u64 {
         self.draw().checked_rem(bound).unwrap_or(0)
     }
 
-    /// A number from `low` to `high`, both included.
+    /// A number in `low..=high`.
     pub fn between(&mut self, low: u64, high: u64) -> u64 {
         low + self.below(high.saturating_sub(low) + 1)
     }
 
-    /// A position in something of this length; zero if it is empty.
+    /// An index below `length`, or zero if `length` is zero.
     pub fn index(&mut self, length: usize) -> usize {
         usize::try_from(self.below(length as u64)).unwrap_or(0)
     }
 
-    /// True so many times in a thousand.
+    /// True with a probability of `per_mille` in 1,000.
     pub fn chance(&mut self, per_mille: u64) -> bool {
         self.below(1_000) < per_mille
     }
 
-    /// One of these.
+    /// A random element.
     ///
     /// # Panics
-    /// If there is none.
+    /// If the slice is empty.
     pub fn pick<T: Clone>(&mut self, from: &[T]) -> T {
         from.get(self.index(from.len())).cloned().expect("something to pick from")
     }

@@ -36,35 +36,32 @@ use crate::typed::Command;
 use crate::workload::Workload;
 use crate::world::{Happening, World};
 
-/// How often the disks are looked at, before the replicas are said not to come together.
+/// How many times the disks are polled before convergence fails.
 const ROUNDS_MAX: usize = 60;
 
-/// Where what was deleted is left alone for longer than this, a run does not wait until it is reaped, in milliseconds.
+/// A run does not wait for purges if its tombstone grace period exceeds this.
 const REAP_AFTER_MAX_MS: u64 = 10_000;
 
-/// In how short a time, in microseconds, no more than so many events may come: where messages beget messages, a run does not end.
+/// More than `STORM_EVENTS` events in this window are a message storm, which would keep the run from ending.
 const STORM_US: u64 = 100_000;
 const STORM_EVENTS: u64 = 100_000;
 
-/// How long a change of the ring may take after everything is healed, in microseconds.
+/// How long a ring change may take after healing.
 const REST_MAX_US: u64 = 120_000_000;
 
-/// What came of a run.
+/// The result of a run.
 #[derive(Debug)]
 pub struct Report {
-    /// What it was.
     pub options: Options,
-    /// Stands for everything that happened.
+    /// A hash of all events.
     pub hash: u64,
-    /// How many events there were.
     pub events: u64,
-    /// How long it took in the world, in microseconds.
+    /// The simulated duration.
     pub world_us: u64,
-    /// What happened, how often.
     pub sometimes: Sometimes,
-    /// What went wrong: the first violation of each check that failed.
+    /// The first violation of each check.
     pub violations: Vec<Violation>,
-    /// Its lines, where they were wanted.
+    /// Empty unless tracing was enabled.
     pub trace: Trace,
 }
 
@@ -91,7 +88,7 @@ impl fmt::Display for Report {
     }
 }
 
-/// Runs a seed's options from beginning to end.
+/// Runs one simulation to completion.
 pub fn run(options: Options, trace: Trace) -> Report {
     let world = World::new(options.seed, options.setup.clone(), options.mutant, trace);
     let workload = Workload::new(options.manners.clone());
@@ -140,11 +137,11 @@ struct Run {
     administrators: Option<Administrators>,
     schedule: Schedule,
     zone_loss: Option<zones::Loss>,
-    /// When events began to be counted, in microseconds of the world, and how many there had been by then.
+    /// The simulated time and event count at the start of the storm detection window.
     counted_from: (u64, u64),
-    /// Whether the time of misfortunes is over.
+    /// Whether the fault phase has ended.
     is_over: bool,
-    /// A call that the run itself has made, and what came back.
+    /// The driver's own pending call, and its reply.
     awaited: Option<(CallId, Option<Reply>)>,
     violations: Vec<Violation>,
 }
@@ -159,8 +156,7 @@ impl Run {
         self.world.trace.line(self.world.now_us, None, || "everything is healed".to_owned());
         heal(&mut self.world);
         self.administrators.iter_mut().for_each(Administrators::end_faults);
-        // What was written long ago may still be on its way to somebody who keeps it for another for a moment: it is judged when
-        // everything has arrived.
+        // A delayed write can still create a short-lived hint, so wait for all messages before checking.
         let late_us = self.world.late_until_us.saturating_sub(self.world.now_us);
         self.pause(late_us.max(3_000_000))?;
         self.rest()?;
@@ -169,7 +165,8 @@ impl Run {
         if self.options.is_thorough {
             self.outlast(Check::Belief, World::member_that_has_not_met_all)?;
             self.pause(500_000)?;
-            // Equal disks are not enough: a node that lost data counts only once it has compared every partition.
+            // Equal disks are not enough: a node that lost data counts only once it has repaired every
+            // partition.
             self.outlast(Check::Belief, World::member_that_distrusts_itself)?;
             self.world.machines.iter_mut().for_each(|machine| machine.may_lack_data = false);
         }
@@ -276,7 +273,7 @@ impl Run {
         }
     }
 
-    /// Asks a node, and runs until it replies or the time is up.
+    /// Sends a request, and runs until the reply or the timeout.
     fn call(
         &mut self,
         machine: usize,
@@ -296,7 +293,7 @@ impl Run {
         self.awaited.as_ref().is_some_and(|(awaited, _)| *awaited == call)
     }
 
-    /// More than anybody has a reason to say in so short a time, if that happens.
+    /// Detects and describes a message storm.
     fn storm(&mut self) -> Option<String> {
         let (now_us, events) = (self.world.now_us, self.world.events);
         let (from_us, before) = self.counted_from;
@@ -355,7 +352,7 @@ impl Run {
         }
     }
 
-    /// A member is lost for good, if enough others are there. It may be found again when it is none any more.
+    /// Destroys a member if enough others remain. A later call revives it once it has been removed.
     fn lose_a_member(&mut self) {
         let world = &mut self.world;
         let members = world.members();
@@ -380,7 +377,7 @@ impl Run {
         world.alarm(in_us, Alarm::Loss);
     }
 
-    /// The ring comes to rest, with all but the lost ones there; whoever was lost and is no member any more comes back.
+    /// Waits for ring changes to finish, and revives lost machines that have been removed.
     fn rest(&mut self) -> Result<(), Violation> {
         let Some(administrators) = &mut self.administrators else { return Ok(()) };
         administrators.tidy();
@@ -394,7 +391,7 @@ impl Run {
         Ok(())
     }
 
-    /// What keeps the ring from being at rest, if anything does.
+    /// The reason why the ring is not stable yet, if any.
     fn is_at_work(&mut self) -> Option<(Check, String)> {
         let world = &mut self.world;
         let restless = |what| Some((Check::RingRests, what));
@@ -432,7 +429,7 @@ impl Run {
         Ok(())
     }
 
-    /// Lets the first client do something, and waits until it is done or given up.
+    /// Runs a request on the first client until it succeeds or gives up.
     fn job(&mut self, job: Job) -> Result<(), Violation> {
         while !self.workload.is_idle(0) {
             self.step()?;
@@ -454,7 +451,7 @@ impl Run {
         self.workload.history.places.len()
     }
 
-    /// Everybody comes to hold the same without any reader's help, in bounded time (V1).
+    /// Checks that replicas converge in bounded time without read repair (V1).
     fn converge(&mut self) -> Result<(), Violation> {
         let mut apart = String::new();
         for _ in 0..ROUNDS_MAX {
@@ -468,7 +465,7 @@ impl Run {
         Ok(())
     }
 
-    /// What was deleted goes when everybody is there, in bounded time, and everybody still holds the same.
+    /// Checks that tombstones are purged in bounded time, and that the replicas stay equal.
     fn reap(&mut self) -> Result<(), Violation> {
         if self.options.setup.config.reap_after_ms > REAP_AFTER_MAX_MS {
             return Ok(());
@@ -485,7 +482,7 @@ impl Run {
         Ok(())
     }
 
-    /// Every key must be readable and writable now; the last read of a key is what survival is judged by.
+    /// Checks that every key is readable and writable. The survival check uses these final reads.
     fn read_last(&mut self) -> Result<(), Violation> {
         for place in 0..self.places() {
             let before = self.answered();
@@ -546,8 +543,8 @@ impl Run {
     }
 
     fn circumstances(&self) -> Circumstances {
-        // A record damaged on one disk is a record lost there, as far as W may promise: what only that disk confirmed goes
-        // when the others refill it.
+        // Corruption counts as a lost disk: repair from the other replicas drops writes that only this disk
+        // acknowledged.
         let happened =
             |is: fn(&Misfortune) -> bool| self.schedule.scheduled.iter().filter(move |one| is(&one.what));
         let wipes = happened(|what| matches!(what, Misfortune::Wipe(_))).count();
@@ -580,14 +577,14 @@ impl Run {
     }
 }
 
-/// Where an operation stands, and why it does not go on, as each node tells it.
+/// Describes the progress of the running operation.
 fn standing(world: &World) -> String {
     let state = world.in_force();
     let Some(transition) = &state.transition else { return "no operation is under way".to_owned() };
     format!("version {} stands: {:?}", state.version, transition.describe())
 }
 
-/// The machines that own a place.
+/// The machines that own a key.
 fn owners(world: &World, place: &Place) -> Side {
     let state = world.in_force();
     let owners = state.ring.owners(state.partitions.of(Token::of(place.bucket, &place.key)));

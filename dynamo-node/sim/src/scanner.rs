@@ -1,4 +1,4 @@
-//! Scanner: a client that lists buckets while the faults last, each page through another node.
+//! A client that lists buckets during faults, requesting each page from a random node.
 
 use std::collections::BTreeSet;
 
@@ -20,10 +20,10 @@ use crate::world::{Access, World};
 /// How long a page may take, in milliseconds.
 const TIMEOUT_MS: u32 = 800;
 
-/// A listing is abandoned after so many failed requests.
+/// A listing is abandoned after this many failed requests.
 const FAILURES_MAX: u32 = 4;
 
-/// A listing under way.
+/// A listing in progress.
 #[derive(Debug)]
 struct Progress {
     /// Its position in the history.
@@ -67,7 +67,7 @@ impl Scanner {
         self.wake_in(world, u64::from(TIMEOUT_MS) + 10);
     }
 
-    /// Takes a reply, if it is to this client's call.
+    /// Handles a reply, if it is to this client's call.
     pub(crate) fn replied(&mut self, world: &mut World, history: &mut History, call: CallId, reply: &Reply) {
         let Some(progress) = self.current.as_mut().filter(|_| self.call == Some(call)) else { return };
         let page = match reply {

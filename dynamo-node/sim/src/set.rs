@@ -5,7 +5,6 @@
 pub(crate) struct Set(Vec<u64>);
 
 impl Set {
-    /// Takes a member in.
     pub(crate) fn insert(&mut self, member: usize) {
         if self.0.len() <= member / 64 {
             self.0.resize(member / 64 + 1, 0);
@@ -15,12 +14,11 @@ impl Set {
         }
     }
 
-    /// Whether it has this member.
     pub(crate) fn contains(&self, member: usize) -> bool {
         self.0.get(member / 64).is_some_and(|word| word & (1 << (member % 64)) != 0)
     }
 
-    /// Takes in all members of another.
+    /// Adds all members of `other`.
     pub(crate) fn unite(&mut self, other: &Self) {
         if self.0.len() < other.0.len() {
             self.0.resize(other.0.len(), 0);
@@ -36,7 +34,6 @@ impl Set {
         missing.map(|(position, missing)| position * 64 + missing.trailing_zeros() as usize)
     }
 
-    /// Whether it has no member.
     pub(crate) fn is_empty(&self) -> bool {
         self.0.iter().all(|&word| word == 0)
     }

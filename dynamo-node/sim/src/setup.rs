@@ -33,15 +33,14 @@ pub(crate) const LINEARIZABLE_NAME: &str = "linearizable";
 /// The protocol of release 0.3, which added updates, ordered writes and listings with versions.
 const CONSENSUS_SINCE: u16 = 3;
 
-/// What a cluster is made of.
+/// The configuration of a simulated cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "each is drawn by itself")]
 pub struct Setup {
-    /// How many members there are at the beginning.
+    /// The initial number of members.
     pub nodes: usize,
-    /// How many machines more wait, empty, to become members.
+    /// The number of additional, empty machines that wait to join.
     pub spares: usize,
-    /// Q.
     pub partitions: u32,
     /// N, R and W at the start.
     pub quorum: Quorum,
@@ -49,34 +48,34 @@ pub struct Setup {
     pub replication_factors: Vec<u8>,
     /// Whether only owners count unless a request says otherwise.
     pub strict: bool,
-    /// How many lanes each disk has.
+    /// The number of store shards per disk.
     pub lanes: usize,
-    /// How long a message takes at most when nothing is wrong, in microseconds.
+    /// The maximum message delay without faults.
     pub delay_max_us: u64,
-    /// How long each record takes on a link, in microseconds: what is sent behind it waits.
+    /// How long each record occupies a link. Later records queue behind it.
     pub record_us: u64,
-    /// How long a node computes over each thing that it is told, in microseconds: what comes meanwhile waits.
+    /// A node's processing time per input. Other inputs queue meanwhile.
     pub handle_us: u64,
-    /// In how many zones the machines are; 0: each in its own.
+    /// The number of zones. 0 puts each machine in its own.
     pub zones: usize,
     /// The links between the zones. `None` if all machines are on one LAN.
     pub wan: Option<Wan>,
-    /// How many times slower than a good one each disk is.
+    /// The latency multiplier of all disks.
     pub disk_slowness: u64,
-    /// How nodes behave in time.
+    /// The timers and limits of all nodes.
     pub config: Config,
-    /// Whether the nodes start as members; if not, they wait to be founded.
+    /// Whether the nodes start as members, instead of waiting for bootstrap.
     pub founded: bool,
     /// The cluster's protocol at the start. Until it is upgraded, each node starts with that release or the newest.
     pub protocol: Protocol,
-    /// Whether nodes have to learn where the others are.
+    /// Whether nodes must discover their peers' addresses.
     pub learns_addresses: bool,
     /// Whether clients send updates. The cluster then has a linearizable bucket, if its protocol allows one.
     pub has_updates: bool,
 }
 
 impl Setup {
-    /// Three replicas, quorums of two, timers short enough that a run of some seconds sees everything.
+    /// A cluster with N=3 and R=W=2, and timers short enough to all fire in a run of a few seconds.
     pub fn of(nodes: usize) -> Self {
         Self {
             nodes,
@@ -100,8 +99,8 @@ impl Setup {
         }
     }
 
-    /// The same, reaping what was deleted while everything goes on: sooner than clients would ever be away, but never sooner than
-    /// a request may be retried.
+    /// Shortens the grace period so that tombstones are purged during the run. It still exceeds the time for
+    /// which a request is retried.
     #[must_use]
     pub fn reaping(mut self) -> Self {
         self.config.reap_interval_ms = 300;
@@ -109,7 +108,7 @@ impl Setup {
         self
     }
 
-    /// The same with settings, timers and sizes drawn anew.
+    /// Randomises the settings, timers and sizes.
     #[must_use]
     pub fn varied(mut self, rng: &mut Rng) -> Self {
         let of = |r, w| Quorum::new(3, r, w).expect("no more than N");
@@ -179,14 +178,14 @@ impl Setup {
         self.wan.map_or(0, |wan| 2 * wan.latencies_us.into_iter().max().unwrap_or(0))
     }
 
-    /// The first declared state of these nodes.
+    /// Builds the initial cluster metadata.
     pub fn declare(&self, cluster: ClusterId, members: &[Me], rng: &mut Rng) -> Declared {
         let candidate = |me: &Me| Candidate { node: me.node, zone: me.zone.clone(), weight: 1 };
         let candidates: Vec<Candidate> = members.iter().map(candidate).collect();
         let partitions = Partitions::new(self.partitions).expect("a power of two, and enough of them");
         let ring = place(&candidates, partitions, self.quorum.n()).expect("at least N nodes");
         let lww = Bucket { conflict_policy: ConflictPolicy::Lww, ..Bucket::plain(name("lww")) };
-        // Clients that never read make more siblings in a run than a key may have; that they are refused is not what is looked for.
+        // Blind writes would exceed the default sibling limit, which is not under test here.
         let siblings = Bucket { siblings_max: Some(u32::MAX), ..Bucket::plain(name("default")) };
         let mut buckets = BTreeMap::from([(SIBLINGS, siblings), (LWW, lww)]);
         let has_linearizable = self.has_updates && !self.predates_consensus();
@@ -223,7 +222,7 @@ impl Setup {
     }
 }
 
-/// Timers of a cluster in a hurry.
+/// A configuration with short timers.
 fn quick() -> Config {
     Config {
         ping_interval_ms: 150,

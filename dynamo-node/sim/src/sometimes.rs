@@ -5,7 +5,7 @@ use std::fmt;
 
 use shared::wire::look::Counters;
 
-/// Everything that has to happen somewhere in a batch of the standard swarm.
+/// The events that every batch of default seeds must cover.
 pub const WANTED: &[&str] = &[
     "absent answer did not count",
     "acceptor state purged",
@@ -150,7 +150,7 @@ pub const WANTED: &[&str] = &[
     "zone with several members destroyed",
 ];
 
-/// The same for its runs with races.
+/// The events that its runs with races must cover.
 pub const WANTED_OF_RACES: &[&str] = &[
     "raced request checked for one order",
     "raced through a conversion",
@@ -165,17 +165,15 @@ pub const WANTED_OF_RACES: &[&str] = &[
 pub struct Sometimes(BTreeMap<&'static str, u64>);
 
 impl Sometimes {
-    /// It happened.
     pub fn count(&mut self, what: &'static str) {
         self.add(what, 1);
     }
 
-    /// It happened so many times.
     pub fn add(&mut self, what: &'static str, times: u64) {
         *self.0.entry(what).or_default() += times;
     }
 
-    /// What a node counted since it started.
+    /// Adds the counters of one node incarnation.
     pub fn add_counters(&mut self, counters: &Counters) {
         self.add("read repaired a replica", counters.read_repairs);
         self.add("absent answer did not count", counters.uncompared_answers);
@@ -192,17 +190,16 @@ impl Sometimes {
         self.add("repaired by a scheduled comparison", counters.repaired_records);
     }
 
-    /// Another run's counts beside these.
+    /// Adds another run's counts.
     pub fn merge(&mut self, other: &Self) {
         other.0.iter().for_each(|(&what, &times)| self.add(what, times));
     }
 
-    /// How often it happened.
     pub fn times(&self, what: &str) -> u64 {
         self.0.get(what).copied().unwrap_or(0)
     }
 
-    /// What never happened and should have.
+    /// The required events that never occurred.
     pub fn missing(&self) -> Vec<&'static str> {
         WANTED.iter().chain(WANTED_OF_RACES).copied().filter(|what| self.times(what) == 0).collect()
     }

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::fmt;
 
-/// Lines of a run, the newest of them if there are too many.
+/// A bounded buffer of a run's latest trace lines.
 #[derive(Debug, Default)]
 pub struct Trace {
     lines: VecDeque<String>,
@@ -11,12 +11,12 @@ pub struct Trace {
 }
 
 impl Trace {
-    /// A trace that keeps so many of the newest lines; zero: it is off.
+    /// Keeps the last `lines_max` lines. Zero disables tracing.
     pub fn keeping(lines_max: usize) -> Self {
         Self { lines: VecDeque::new(), lines_max }
     }
 
-    /// Writes a line, at a time in microseconds, about a machine (counted from zero) or about none.
+    /// Appends a line. `machine` is a zero-based index, or `None` for a global event.
     pub fn line(&mut self, at_us: u64, machine: Option<usize>, text: impl FnOnce() -> String) {
         if self.lines_max == 0 {
             return;

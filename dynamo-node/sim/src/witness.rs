@@ -20,14 +20,14 @@ enum Purpose {
     Other,
 }
 
-/// What was overheard.
+/// Facts gathered from the nodes' store operations and messages.
 #[derive(Debug, Default)]
 pub struct Witness {
     /// The dots that each request was given.
     pub dots: BTreeMap<RequestId, Vec<Dot>>,
-    /// Who was first to ask for votes for a version.
+    /// The first proposer of each metadata version, by hash.
     proposers: BTreeMap<u128, NodeId>,
-    /// Which request was given which dot.
+    /// The request that each dot was assigned to.
     pub minted: BTreeMap<Dot, RequestId>,
     purposes: BTreeMap<(usize, Ticket), Purpose>,
 }

@@ -8,7 +8,6 @@ use dynamo_core::store::{Found, Outcome, Query, StoreOp};
 /// Longest text of one line, in characters.
 const LINE_MAX: usize = 1_200;
 
-/// What a node is told.
 pub(crate) fn of_input(input: &Input) -> String {
     match input {
         Input::Peer(envelope) => of_envelope("from", envelope.from, envelope),
@@ -19,7 +18,6 @@ pub(crate) fn of_input(input: &Input) -> String {
     }
 }
 
-/// What a node asks for.
 pub(crate) fn of_effect(effect: &Effect) -> String {
     match effect {
         Effect::Send(envelope) => of_envelope("to", envelope.to, envelope),

@@ -31,8 +31,8 @@ use crate::mutant::Mutant;
 use crate::setup::{LWW, SIBLINGS};
 use crate::world::{Access, World};
 
-/// How many contexts a client keeps of each key: so many of the newest, and the two that it had first, so that some are used
-/// long after what they speak of is gone.
+/// Per key, a client keeps its newest contexts and its `FIRST_MAX` oldest, so that some are used long after
+/// their versions are gone.
 const NEWEST_MAX: usize = 4;
 const FIRST_MAX: usize = 2;
 
@@ -42,7 +42,7 @@ enum Number {
     Read(ReadId),
 }
 
-/// What is needed to tell how many replicas a request waited for.
+/// The inputs for deriving how many replicas a request waited for.
 #[derive(Debug, Clone, Copy)]
 struct Asked {
     quorum: Option<u8>,
@@ -55,7 +55,7 @@ impl Asked {
         world.counted(access, self.quorum, self.oldest_version, Some(self.token))
     }
 
-    /// How many owners acknowledged a write, on the scale of the history.
+    /// The normalised number of owners that acknowledged a write.
     fn owners(self, world: &World, written: &Written) -> u8 {
         let owners = written.replicas.saturating_sub(written.fallbacks);
         match written.fallbacks {
@@ -79,28 +79,25 @@ struct Operation {
     number: Number,
     call: CallId,
     at: usize,
-    /// Whether an attempt may have been done in part.
+    /// Whether an attempt may have taken effect.
     maybe_done: bool,
-    /// Whether there was more than one.
     is_retried: bool,
     deadline_us: u64,
 }
 
-/// One client.
 #[derive(Debug, Default)]
 struct Client {
     memory: Memory,
     current: Option<Operation>,
-    /// By machine.
+    /// Puts that were never retried, by the machine that acknowledged them.
     sent_once: BTreeMap<usize, SentOnce>,
 }
 
-/// All clients, and what they were told.
+/// The plain clients and their history.
 #[derive(Debug)]
 pub struct Workload {
-    /// What they were told.
     pub history: History,
-    /// A changed context was taken.
+    /// The time and description of a write whose forged context was accepted.
     pub forgery: Option<(u64, String)>,
     /// Machines that retries avoid, as a real client's failure detector would. A first attempt may still go there.
     pub unreachable: Vec<usize>,
@@ -113,7 +110,6 @@ pub struct Workload {
 }
 
 impl Workload {
-    /// Clients that have done nothing yet.
     pub fn new(manners: Manners) -> Self {
         let place = |number: usize| Place {
             bucket: SIBLINGS,
@@ -138,19 +134,19 @@ impl Workload {
         }
     }
 
-    /// Whether a client waits for nothing.
+    /// Whether a client has no request in flight.
     pub fn is_idle(&self, client: usize) -> bool {
         self.clients.get(client).is_none_or(|client| client.current.is_none())
     }
 
-    /// Lets every client think before its first request.
+    /// Schedules each client's first request.
     pub fn wake_all(&mut self, world: &mut World) {
         for client in 0..self.clients.len() {
             self.think(world, client);
         }
     }
 
-    /// Lets a client think of something to do, and do it.
+    /// Starts a random request if the client is idle.
     pub fn act(&mut self, world: &mut World, client: usize) {
         if self.is_idle(client) {
             let memory = self.clients.get(client).map(|client| &client.memory);
@@ -159,7 +155,7 @@ impl Workload {
         }
     }
 
-    /// Lets a client do this.
+    /// Starts the given request.
     pub fn begin(&mut self, world: &mut World, client: usize, job: Job) {
         let Some(place) = self.history.places.get(job.place) else { return };
         let id = RequestId(world.rng.draw_u128());
@@ -224,14 +220,12 @@ impl Workload {
         self.attempt(world, client, operation);
     }
 
-    /// A client has waited long enough for an answer.
     pub fn attempt_timed_out(&mut self, world: &mut World, client: usize, call: CallId) {
         let Some(mut operation) = self.take(client, call) else { return };
         operation.maybe_done |= self.calls.remove(&call).is_some();
         self.again(world, client, operation);
     }
 
-    /// A call was answered.
     pub fn replied(&mut self, world: &mut World, call: CallId, reply: Reply) {
         let Reply::Client(Response { result, .. }) = reply else { return };
         let Some(client) = self.calls.remove(&call) else { return self.replied_late(world, call, &result) };
@@ -247,7 +241,7 @@ impl Workload {
         self.clients.get_mut(client)?.current.take_if(|operation| operation.call == call)
     }
 
-    /// An answer to an attempt that was given up tells that the write is done, all the same.
+    /// A late response to an abandoned attempt still acknowledges the write.
     fn replied_late(&mut self, world: &World, call: CallId, result: &Result<Answer, Failure>) {
         if let (Some((write, asked)), Ok(Answer::Written(written))) = (self.late.remove(&call), result) {
             self.history.end_write(world.now_us, write, asked.outcome(world, written));
@@ -284,14 +278,14 @@ impl Workload {
         }
     }
 
-    /// Where a client keeps what it can vouch for at the machine that a put goes to, and the put's token.
+    /// The client's never-retried puts for this put's target machine, and the put's token.
     fn sent_once(&mut self, client: usize, operation: &Operation) -> Option<(&mut SentOnce, Token)> {
         let Verb::Put(put) = &operation.request.verb else { return None };
         let puts = self.clients.get_mut(client)?.sent_once.entry(operation.at).or_default();
         Some((puts, Token::of(put.bucket, &put.key)))
     }
 
-    /// Tries again through another node while there is time; then settles for what is known.
+    /// Retries through another node, or records the outcome if the deadline is near.
     fn again(&mut self, world: &mut World, client: usize, mut operation: Operation) {
         if world.now_us + 5_000 < operation.deadline_us {
             world.sometimes.count("request retried");
@@ -326,7 +320,7 @@ impl Workload {
         }
     }
 
-    /// A client whose attempt failed has paused, and tries again.
+    /// Retries after the backoff that follows a failed attempt.
     pub fn again_now(&mut self, world: &mut World, client: usize, call: CallId) {
         if let Some(operation) = self.take(client, call) {
             self.again(world, client, operation);
@@ -393,7 +387,7 @@ impl Workload {
         self.think(world, client);
     }
 
-    /// Writes into the history what only the world could see.
+    /// Adds the facts that clients cannot observe to the history.
     pub fn settle(&mut self, world: &World) {
         for place in &mut self.history.places {
             let row = Row::new(place.bucket, place.key.clone());
@@ -418,7 +412,7 @@ impl Workload {
         self.requests.get(&request).copied()
     }
 
-    /// A tombstone has no value to tell it by; the world has overheard whose its dot is.
+    /// Maps siblings to writes. A tombstone has no value, so its dot identifies it.
     fn siblings(&self, world: &World, got: &Got) -> Vec<SeenSibling> {
         let seen = |sibling: &shared::wire::client::Sibling| {
             let dot = Dot { actor: Actor(sibling.dot.actor), counter: sibling.dot.counter };
@@ -432,7 +426,7 @@ impl Workload {
         got.siblings.iter().map(seen).collect()
     }
 
-    /// The newest context that a client has of a place.
+    /// A client's newest context for a key.
     pub(crate) fn newest_context(&self, client: usize, place: usize) -> Option<Remembered> {
         self.clients.get(client)?.memory.get(&place)?.front().cloned()
     }
@@ -452,9 +446,9 @@ impl Workload {
     }
 }
 
-/// Another machine than the last, if there is one; it may be down, and a client finds out by itself.
+/// Picks a machine other than `last` if possible. It may be down.
 ///
-/// Where the ring moves, clients mostly know who is a member.
+/// In runs with ring changes, it is usually a current member.
 fn whom(world: &mut World, last: usize) -> usize {
     if world.setup.spares > 0 && world.rng.chance(900) {
         let members = world.members();
@@ -466,7 +460,7 @@ fn whom(world: &mut World, last: usize) -> usize {
     if at == last { (at + 1) % world.machines.len() } else { at }
 }
 
-/// A context as somebody would hand it in who wants to have seen more than they did.
+/// Tampers with a context if `is_forged` is set.
 fn forge_if(world: &mut World, is_forged: bool, token: Token, context: Context) -> Context {
     if !is_forged {
         return context;

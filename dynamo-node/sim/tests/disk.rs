@@ -1,4 +1,4 @@
-//! The simulated disk by itself: what a power cut leaves of a partition that is being given up.
+//! Tests the simulated disk alone, with a power cut while an old copy is being deleted.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -49,7 +49,7 @@ fn record() -> Arc<Record> {
     Arc::new(record)
 }
 
-/// Hands a task to the disk and lets its lane run it.
+/// Submits and executes a task.
 fn run(disk: &mut Disk, rng: &mut Rng, ticket: u64, task: Task) -> Outcome {
     let (lane, _) = disk.submit(Ticket(ticket), task, 0, rng);
     disk.execute(lane).expect("it waits").result.expect("nothing is damaged or full").expect("an outcome")

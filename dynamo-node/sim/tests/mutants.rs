@@ -33,13 +33,13 @@ const CAUGHT_BY: &[(Mutant, u64)] = &[
     (Mutant::UnknownSaidToBeRefused, 43),
 ];
 
-/// So many seeds run without the flaw, beside the one that caught it.
+/// The number of seeds that also run without the bug, besides the one that caught it.
 const SOUND_SEEDS: u64 = 3;
 
-/// How many mutants are judged at once.
+/// The number of mutants tested in parallel.
 const THREADS: usize = 2;
 
-/// What is wrong with how a mutant is caught; `None`: nothing.
+/// Returns an error message if the mutant escapes, or if its runs also fail without it.
 #[expect(clippy::print_stderr, reason = "shows how to update `CAUGHT_BY`")]
 fn judge(mutant: Mutant, meant: &[Check]) -> Option<String> {
     let first = CAUGHT_BY.iter().find(|(caught, _)| *caught == mutant).map_or(0, |&(_, seed)| seed);
@@ -64,7 +64,7 @@ fn judge(mutant: Mutant, meant: &[Check]) -> Option<String> {
 
 #[test]
 fn every_mutant_is_caught_by_a_check_that_is_meant_for_it_and_that_passes_without_it() {
-    // Whoever has judged one takes the next: some take a thousand times as long as others.
+    // Use a shared work queue, since some mutants take a thousand times as long as others.
     let next = AtomicUsize::new(0);
     let judge_some = || {
         let mut wrongs = Vec::new();

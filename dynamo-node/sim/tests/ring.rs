@@ -1,4 +1,4 @@
-//! Stories of a ring that moves: who joins, leaves, is lost, comes back, and who may decide about it.
+//! Scripted ring changes: joins, departures, lost nodes and competing administrators.
 
 use dynamo_core::message::Body;
 use dynamo_sim::Cluster;
@@ -23,8 +23,8 @@ fn name(number: usize) -> shared::id::Name {
     format!("n{number}").parse().expect("a plain name")
 }
 
-/// Writes and reads through every running member while time passes, and expects every request to succeed: at once, or, as
-/// clients do it, at another member under the same id, where the one that was asked ceases to be one at that moment.
+/// Reads and writes through every running member for `ms`. Every request must succeed, with one retry at
+/// another member under the same id in case the first has just left.
 fn work(t: &mut Cluster, ms: u64, count: &mut u32) {
     let until = t.now_ms() + ms;
     while t.now_ms() < until {
@@ -44,7 +44,7 @@ fn work(t: &mut Cluster, ms: u64, count: &mut u32) {
     }
 }
 
-/// Everything is where it belongs and equal, and every key has its last value.
+/// Asserts that the cluster converges with these members, and that every key has its latest value.
 fn rests(t: &mut Cluster, members: &[usize], count: u32) {
     t.settle();
     assert_eq!(t.members(), members);
@@ -206,8 +206,8 @@ fn hints_of_a_leaver_go_to_the_present_owners() {
     }
 }
 
-/// An owner is cut off while partitions move away from it and from others. When it is back, and has not heard of that yet,
-/// clients write through it.
+/// An owner is cut off while partitions move. Clients write through it after it returns, before it learns of
+/// the moves.
 #[test]
 fn a_write_of_an_old_phase_is_not_acknowledged_once_the_next_is_used() {
     let mut t = Cluster::with_spares(3, 3);
@@ -222,7 +222,8 @@ fn a_write_of_an_old_phase_is_not_acknowledged_once_the_next_is_used() {
     assert_eq!(t.world.broken, []);
 }
 
-/// The copy was made before the others decided something with this node's vote, and none of them is in reach when it is put back.
+/// The backup predates a decision that needed this node's vote, and the other voters are unreachable after
+/// the restore.
 #[test]
 fn a_node_that_is_put_back_from_a_copy_does_not_give_its_vote_a_second_time() {
     let mut t = Cluster::with_spares(5, 1);
@@ -242,7 +243,7 @@ fn a_node_that_is_put_back_from_a_copy_does_not_give_its_vote_a_second_time() {
     t.admin(1, limit(9)).expect("it votes again");
 }
 
-/// Found by a seed: it spoke only to the members that it knew, and those had all left and said nothing.
+/// The node contacts only the members that it knows, and they have all left.
 #[test]
 fn a_removed_node_learns_of_it_though_everybody_it_knew_has_left() {
     let mut t = Cluster::with_spares(3, 3);
@@ -260,7 +261,7 @@ fn a_removed_node_learns_of_it_though_everybody_it_knew_has_left() {
     assert!(matches!(refused, Err(Failure::Left { .. })), "{refused:?}");
 }
 
-/// Found by a seed: all old copies asked to be verified at once, no comparison was answered in time, and all were begun again for ever.
+/// If all old copies were verified concurrently, every exchange would time out and restart forever.
 #[test]
 fn slow_nodes_give_up_many_old_copies_without_drowning_each_other() {
     let mut setup = Setup { partitions: 512, spares: 1, handle_us: 3_000, ..Setup::of(4) };
@@ -273,8 +274,8 @@ fn slow_nodes_give_up_many_old_copies_without_drowning_each_other() {
     assert!(t.ends(operation));
 }
 
-/// A joiner that was cut off acknowledged a delete in the place of its owners. The join was taken back without it, the delete went
-/// with it, and the value was read again (seed 86007487).
+/// If an isolated joiner acknowledged a delete as a fallback, cancelling the join would lose it and resurrect
+/// the value (seed 86007487).
 #[test]
 fn joiners_that_are_cut_off_acknowledge_nothing_in_the_place_of_its_owners() {
     let mut t = Cluster::made_of(Setup { partitions: 64, spares: 2, ..Setup::of(4) });
@@ -297,8 +298,8 @@ fn joiners_that_are_cut_off_acknowledge_nothing_in_the_place_of_its_owners() {
     }
 }
 
-/// The only voter decided its own departure and stopped answering. Its one message about that was lost, so its successor
-/// waited for its vote for ever (seed 530001174).
+/// The only voter decides its own departure, and the message about it is lost. If it stopped responding, its
+/// successor would wait for its vote forever (seed 530001174).
 #[test]
 fn the_last_voter_leaves_only_once_its_successor_knows() {
     let quorum = Quorum::majority(1).unwrap();

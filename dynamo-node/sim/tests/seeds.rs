@@ -1,4 +1,4 @@
-//! A few hundred seeds of the standard swarm on every test run, and that a seed is a run.
+//! Runs a few hundred default seeds, and checks that runs are deterministic.
 
 use std::process::{Command, Stdio};
 use std::{io, thread};

@@ -1,4 +1,4 @@
-//! Stories: what the cluster promises, told one at a time.
+//! Scripted scenarios, each for one guarantee.
 
 mod consensus;
 mod regressions;
@@ -55,7 +55,7 @@ fn a_hint_returns_home() {
     assert_eq!(t.differences(), None);
 }
 
-/// Three nodes, three replicas: nobody can stand in, so the coordinator itself remembers what the absent one lacks.
+/// With three nodes and N=3 there is no fallback, so the coordinator stores the hint itself.
 #[test]
 fn a_hint_returns_home_where_there_is_no_fallback() {
     let mut t = Cluster::of(3);
@@ -84,7 +84,7 @@ fn siblings_are_kept_until_somebody_who_saw_them_writes() {
     }
 }
 
-/// Both sides of a split take writes, sloppily, and nothing of either is lost when it heals.
+/// Both sides of a partition accept writes with sloppy quorums, and all survive the healing.
 #[test]
 fn a_split_heals() {
     let mut t = Cluster::of(5);
@@ -167,7 +167,7 @@ fn a_retry_through_another_node_leaves_one_write() {
     assert_eq!(t.node(3).get("cart"), ["milk"]);
 }
 
-/// The retry reaches the far side of a split, where nothing is known of the first attempt nor of the delete.
+/// The retry reaches the other side of a partition, which has seen neither the first attempt nor the delete.
 #[test]
 fn a_deleted_value_stays_deleted_when_its_twin_comes_late() {
     let mut t = Cluster::of(5);
@@ -241,8 +241,8 @@ fn a_frozen_node_does_not_hold_anybody_up() {
     assert_eq!(t.node(2).holds("cart"), ["milk"]);
 }
 
-/// Found by a seed: each record that a full disk refused doubled the wait for the peer that had sent it. One lost answer then kept the
-/// node from counting for sixteen times as long as it should.
+/// If each record rejected by a full disk doubled the timeout for its sender, one lost response would delay
+/// catch-up sixteenfold.
 #[test]
 fn a_disk_that_was_full_makes_no_node_wait_longer_for_its_peers() {
     let mut t = Cluster::made_of(Setup { record_us: 100_000, ..Setup::of(3) });
@@ -284,7 +284,8 @@ fn a_get_does_not_wait_for_its_coordinator_s_slow_disk() {
     assert!(t.now_ms() - began_ms < 2 * t.world.setup.config.hedge_after_ms);
 }
 
-/// Ten thousand puts a second for disks that write five thousand. Without a limit, soon every one of them is too late.
+/// Offers 10,000 puts per second to disks that write 5,000. Without load shedding, all of them would soon
+/// time out.
 #[test]
 fn at_twice_what_the_disks_can_write_half_is_refused_and_half_is_done() {
     let mut t = Cluster::of(3);
@@ -322,7 +323,8 @@ fn such_a_burst_keeps_no_other_client_out() {
     assert_eq!(t.puts_as(one_in_a_hundred, 1, &keys), keys.len());
 }
 
-/// Found by a seed: with W=N a node needs no comparison, so it asked nobody, and only gossip told it by chance.
+/// With W=N a node needs no catch-up. It must still ask its peers, instead of relying on gossip to reveal the
+/// rollback.
 #[test]
 fn a_restored_node_learns_of_its_later_starts_though_it_needs_no_comparison() {
     let mut setup = Setup { quorum: Quorum::new(3, 1, 3).unwrap(), ..Setup::of(3) };
@@ -339,7 +341,7 @@ fn a_restored_node_learns_of_its_later_starts_though_it_needs_no_comparison() {
     assert!(t.node(1).status().whoami.boot > later);
 }
 
-/// Found by a seed: a former joiner passed on an old address, and the member was dialled there for good, though it was heard all the while.
+/// A former joiner can pass on a stale address. The member's own messages must correct it.
 #[test]
 fn a_member_s_own_word_outweighs_hearsay_of_where_it_is() {
     let mut t = Cluster::made_of(Setup { learns_addresses: true, ..Setup::of(3) });
@@ -368,7 +370,7 @@ fn a_replica_whose_disk_is_far_behind_refuses_at_once_and_gets_the_writes_later(
     assert_eq!(t.differences(), None);
 }
 
-/// Found by a seed: with W=N a wiped owner was refilled by one other, which was an old copy and did not know it.
+/// With W=N one source would seem enough for a rebuild, but it may be an undetected restore.
 #[test]
 fn a_wiped_owner_does_not_trust_a_single_other() {
     let mut t = Cluster::made_of(Setup { quorum: Quorum::new(3, 2, 3).unwrap(), ..Setup::of(3) });

@@ -1,4 +1,4 @@
-//! The ring changes by agreement: of two administrators one wins, and without a majority nobody does.
+//! Ring changes need consensus: one of two concurrent commits wins, and none succeeds without a majority.
 
 use std::fs;
 
@@ -9,14 +9,14 @@ use shared::wire::look::Liveness;
 
 use crate::fixture::Fixture;
 
-/// The exit code of `dynamo-ctl` where a quorum was not met, as its manual has it.
+/// The documented exit code of `dynamo-ctl` for an unmet quorum.
 const NO_QUORUM: i32 = 6;
 
-/// The same where consent is missing.
+/// The exit code for a missing confirmation.
 const USAGE: i32 = 2;
 
-/// Two administrators commit the same plan at the same moment, each by another node: one of them begins the operation, and
-/// the other is told that it does not fit any more.
+/// The same plan is committed concurrently through two nodes. One commit starts the operation, and the other
+/// gets a conflict.
 #[test]
 fn of_two_administrators_one_begins_the_operation_and_the_other_is_told() {
     let mut fixture = Fixture::of(&["--partitions", "64"]);
@@ -43,8 +43,8 @@ fn of_two_administrators_one_begins_the_operation_and_the_other_is_told() {
     }
 }
 
-/// Two of three are dead: the third serves what one replica can, and changes nothing on its own. When the others are back,
-/// changes are taken again, whatever became of the one that was wanted meanwhile.
+/// With two of three nodes down, the third serves reads at R=1 but rejects changes. Changes work again when
+/// they return, whatever the outcome of the failed one.
 #[test]
 fn without_a_majority_nothing_is_changed_and_nothing_is_stuck_afterwards() {
     let mut fixture = Fixture::of(&["--partitions", "64"]);
@@ -78,9 +78,8 @@ fn without_a_majority_nothing_is_changed_and_nothing_is_stuck_afterwards() {
     fixture.read_back(&ledger);
 }
 
-/// Three of five are dead, and two of them for good: an administrator goes on with the two that are left, and says that he
-/// knows what he does. The third is taken in when it is back, the other two are not. What was written while all three were
-/// dead, to whoever was left, is there.
+/// Three of five nodes are down, and an administrator forces the removal of two. When all restart, only the
+/// third is readmitted. Writes from during the outage survive.
 #[test]
 fn a_majority_that_is_lost_is_done_without_and_what_was_written_meanwhile_is_there() {
     let mut fixture = Fixture::of(&["--nodes", "5", "--partitions", "64"]);
@@ -118,7 +117,7 @@ fn a_majority_that_is_lost_is_done_without_and_what_was_written_meanwhile_is_the
     }
     for n in fixture.members() {
         fixture.read_back_at(n, &written, 3, true);
-        // What only the dead two had is gone; that is what was agreed to.
+        // The forced removal may lose data that only the removed nodes had.
         let left = fixture.runtime.block_on(before.left_at(&fixture.door(n), 3));
         assert!(left > 0, "nothing is left at {}", Fixture::name(n));
     }

@@ -1,4 +1,4 @@
-//! Values that were written without knowing of each other stand side by side, are listed, and are bounded.
+//! Concurrent writes become siblings, which are listed and limited.
 
 use std::collections::BTreeSet;
 
@@ -14,8 +14,8 @@ use shared::wire::look::Liveness;
 use crate::door::values;
 use crate::fixture::{Fixture, NODES};
 
-/// A client puts one key over and over without ever reading it. It is told how many siblings there are, until no more are
-/// taken, and then why, and nothing is written. Every owner lists the key. Who reads it, writes one value for all of them.
+/// Blind puts report a growing sibling count until they are rejected at the limit. Every owner lists the
+/// conflict, and a put with a context resolves it.
 #[test]
 fn writers_that_do_not_read_are_refused_in_the_end_and_one_that_does_puts_it_right() {
     let fixture = Fixture::new();
@@ -37,7 +37,7 @@ fn writers_that_do_not_read_are_refused_in_the_end_and_one_that_does_puts_it_rig
         let listed = fixture.conflicts_at(n);
         let note = listed["hot"];
         assert_eq!((listed.len(), note.siblings), (1, SIBLINGS_MAX), "{note:?}");
-        // On a busy machine an owner may have been suspected for a moment: then it counts as away.
+        // On a busy machine an owner may be suspected briefly, which counts as a split.
         assert!(matches!(note.cause, Cause::NoContext | Cause::Split), "{note:?}");
     }
     let told = fixture.do_with_ctl(&["conflict", "list", "-o", "name"]);
@@ -55,8 +55,8 @@ fn writers_that_do_not_read_are_refused_in_the_end_and_one_that_does_puts_it_rig
     }
 }
 
-/// Two sides of a cluster that never meet write the same keys: first one node is there alone, then the other two. Both
-/// replace what they had read before. When all are there, both values are, and it is said that a split is why.
+/// One node and then the other two overwrite the same versions, without ever being up together. Both values
+/// survive, and the reported cause is a split.
 #[test]
 fn what_two_sides_wrote_that_did_not_meet_is_kept_and_said_to_come_of_a_split() {
     let mut fixture = Fixture::new();
@@ -79,7 +79,7 @@ fn what_two_sides_wrote_that_did_not_meet_is_kept_and_said_to_come_of_a_split() 
     for n in [2, 3] {
         fixture.cluster.kill9(n);
     }
-    // From then on it is noted beside what is written who lacks it.
+    // Once the peers are not seen as up, writes record which owners missed them.
     for n in [2, 3] {
         fixture.await_seen_by(&[1], n, |seen| seen != Liveness::Up);
     }

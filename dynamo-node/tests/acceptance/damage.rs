@@ -1,4 +1,4 @@
-//! What lies on a node's disk is not what it wrote.
+//! Corruption of records and tables on a node's disk.
 
 use dynamo_testkit::await_until;
 use dynamo_testkit::disk::{damage_records, flip, tables};
@@ -6,7 +6,7 @@ use dynamo_testkit::disk::{damage_records, flip, tables};
 use crate::fixture::{Fixture, NODES};
 use crate::steward::LONG;
 
-/// So little is kept in memory that there are tables on the disk soon, and what cannot be read is given up soon.
+/// A small memtable and no cache, so that reads soon hit tables. Failed reads are abandoned quickly.
 const TABLES_SOON: &str =
     "[core]\nretry_after_ms = 300\n\n[store]\nmemtable_bytes = 400000\ncache_bytes = 0\n";
 
@@ -14,9 +14,9 @@ const KEYS: usize = 200;
 
 const DAMAGED: usize = 7;
 
-/// A few records of a node that is stopped are changed behind its back. When it has read everything back, they are filled
-/// anew from the others. Then a bit flips in one of its tables, and nothing wrong is ever read: the node takes out what it cannot
-/// read, is refilled by itself, and at the end has all of it alone.
+/// Verification repairs records that were corrupted while the node was stopped. After a bit flip in a table,
+/// no read returns wrong data: the node discards the unreadable part, rebuilds, and can then serve everything
+/// alone.
 #[test]
 fn what_has_rotted_on_a_disk_is_found_by_reading_it_back_and_is_filled_anew() {
     let mut fixture = Fixture::tuned(&["--partitions", "64"], TABLES_SOON);
@@ -48,7 +48,7 @@ fn what_has_rotted_on_a_disk_is_found_by_reading_it_back_and_is_filled_anew() {
 }
 
 impl Fixture {
-    /// Has nodes read everything back, waits until they have, and gives back what each of them tells of it.
+    /// Runs `repair verify --wait`, and returns each node's result.
     fn verify(&self, whose: &[&str], code: i32) -> Vec<serde_json::Value> {
         let output = self.ctl(&[&["repair", "verify", "--wait", "-o", "json"], whose].concat());
         assert_eq!(output.code, code, "{output:?}");
@@ -56,7 +56,7 @@ impl Fixture {
         told["items"].as_array().unwrap().iter().map(|item| item["told"].clone()).collect()
     }
 
-    /// The same of everybody, who must have all of it and find no fault.
+    /// Asserts that every node has all records and no corruption.
     fn verify_all_whole(&self) {
         for told in self.verify(&[], 0) {
             assert_eq!((&told["damaged"], &told["records"]), (&0.into(), &KEYS.into()), "{told:#}");

@@ -1,4 +1,4 @@
-//! What was deleted stays deleted. Rule P9: it is reaped when nobody can bring it back, and not before.
+//! Deleted values stay deleted. Tombstones are purged only when no node can resurrect the value (rule P9).
 
 use std::fs;
 use std::time::Duration;
@@ -16,13 +16,12 @@ use crate::steward::LONG;
 
 const KEYS: usize = 80;
 
-/// A deletion that has waited so long would have been reaped, but for somebody who is away.
+/// A tombstone of this age would have been purged if all members were up.
 const RIPE_MS: u64 = 6_000;
 
-/// Five nodes. Keys are written and deleted while one node is frozen and then another is dead, so that each of these has
-/// values of which it missed the deletion; others want a few keys all the time and delete them too. When all are well, what
-/// was deleted is gone through every node, and leaves no record anywhere; what was created again has its new value only.
-/// Then a node stops, and keys are deleted: they wait for that node, by name, and go when it is back.
+/// Keys are deleted under load while nodes are paused and killed in turn, so that each misses some deletions.
+/// After recovery, deleted keys leave no record and recreated ones have only their new value. A stopped node
+/// then blocks purging, and is named as the cause, until it returns.
 #[test]
 fn what_is_deleted_while_nodes_die_and_freeze_is_gone_for_good_and_nobody_may_miss_it() {
     let mut fixture = Fixture::tuned(&["--nodes", "5", "--partitions", "64"], REAPS_SOON);
@@ -69,7 +68,7 @@ fn what_is_deleted_while_nodes_die_and_freeze_is_gone_for_good_and_nobody_may_mi
     let reaped: u64 = everybody.iter().map(|n| fixture.status(*n).unwrap().counters.reaped_records).sum();
     assert!(reaped >= 3 * last.len() as u64, "{reaped} records were reaped since node-4 was thawed");
 
-    // Nothing of them is left that a new history could meet.
+    // No state is left of the purged keys that could conflict with new writes.
     let anew = anew.anew("created anew");
     fixture.runtime.block_on(anew.write(&fixture.client, &fixture.bucket));
     for &n in &everybody {
@@ -105,10 +104,9 @@ fn what_is_deleted_while_nodes_die_and_freeze_is_gone_for_good_and_nobody_may_mi
     }
 }
 
-/// A node's folder is copied while the node is stopped. Later, keys are deleted, and reaped; then the copy is put in the
-/// folder's place, as an operator does who has lost a disk and has a backup. Nothing that was deleted is read anywhere;
-/// everything else is, and is what it became meanwhile. What the backup alone has is set aside, can be looked at, and one
-/// that was deleted by mistake is put back by hand.
+/// A node is restored from a copy of its data directory that predates some purges. No deleted key reappears,
+/// and all others have their latest values. Records that only the backup has are quarantined, where an
+/// operator can list and restore them.
 #[test]
 fn a_backup_that_is_put_back_brings_nothing_back_by_itself() {
     let mut fixture = Fixture::tuned(&["--partitions", "64"], REAPS_SOON);
@@ -135,7 +133,7 @@ fn a_backup_that_is_put_back_brings_nothing_back_by_itself() {
     fs::remove_dir_all(&data).unwrap();
     fs::rename(&backup, &data).unwrap();
     fixture.cluster.restart(3);
-    // At first the others take the node for its own past, and do not answer it: it may fail, and may not be wrong.
+    // Peers ignore the node's stale incarnation at first. Its reads may fail, but must not be wrong.
     fixture.runtime.block_on(gone.miss(&fixture.client, &fixture.bucket));
     fixture.read_back(&ledger);
     let (door, mut last) = (fixture.door(3), Ok(()));

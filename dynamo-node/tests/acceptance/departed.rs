@@ -1,4 +1,4 @@
-//! Nodes that are members no more start again with all that they had.
+//! Former members restart with their old data.
 
 use dynamo_testkit::await_until;
 use shared::error::Failure;
@@ -10,8 +10,8 @@ use crate::steward::LONG;
 
 const KEYS: usize = 60;
 
-/// One node leaves; another dies and is removed. What they had is deleted meanwhile. Both start again with their old data:
-/// they serve nothing and say so, nobody takes anything from them, and they are not let in again.
+/// One node leaves and another is removed, and then keys are deleted. After a restart, both reject requests,
+/// resurrect nothing and cannot rejoin.
 #[test]
 fn who_left_or_was_removed_stays_out_with_its_old_data_and_says_so() {
     let mut fixture = Fixture::of(&["--nodes", "5", "--partitions", "64"]);
@@ -46,7 +46,7 @@ fn who_left_or_was_removed_stays_out_with_its_old_data_and_says_so() {
 }
 
 impl Fixture {
-    /// Waits until a node says to whoever asks, and in its log, that it is no member any more, and the others know it.
+    /// Waits until the cluster, the node's responses and its log all show that it has left.
     pub(crate) fn await_departed(&self, n: usize) {
         self.await_node(n, "it has left", |node| node.status == Status::Left);
         let mut last = None;
@@ -57,7 +57,7 @@ impl Fixture {
             is_so
         });
         assert!(says_so, "{} still answers {last:?}", Self::name(n));
-        // A thread of its own writes the log.
+        // The log is written asynchronously.
         let is_logged = await_until(LONG, || self.cluster.log(n).contains("no longer a cluster member"));
         assert!(is_logged, "{}", self.cluster.log(n));
     }

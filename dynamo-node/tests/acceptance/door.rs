@@ -1,4 +1,4 @@
-//! A door: one node asked directly, so that no client goes on to the next one behind the test's back.
+//! Sends requests to a single node, without the client's routing and failover.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -13,7 +13,7 @@ use shared::wire::rpc::{Answer, Options, Request, Response, Verb};
 use shared::wire::update::Contents;
 use tokio::time::Instant;
 
-/// As long as a client waits.
+/// The same as the client's default.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A connection to one node. Cheap to clone.
@@ -21,7 +21,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) struct Door {
     connection: Connection,
     bucket: BucketId,
-    // What the connection was dialled from lives as long.
+    // The endpoint must outlive the connection.
     _endpoint: Arc<Endpoint>,
 }
 
@@ -30,7 +30,7 @@ impl Door {
         Self { connection, bucket, _endpoint: Arc::new(endpoint) }
     }
 
-    /// Reads a key: the values it has, or why it could not be read.
+    /// Reads a key's values.
     pub(crate) async fn get(&self, key: &str, r: u8, strict: bool) -> Result<Vec<String>, Failure> {
         let (bucket, key) = (self.bucket, Key::new(key.to_owned()).unwrap());
         let get = Get { bucket, key, r: Some(r), strict: Some(strict) };
@@ -84,14 +84,14 @@ impl Door {
             verb,
         );
         request.options = options;
-        // The node's own words come first, also when they come at the last moment.
+        // Wait longer than the node does, to receive its own timeout error.
         let deadline = Instant::now() + TIMEOUT * 2;
         let answer = self.connection.ask(wire::encode(&request), deadline).await.unwrap();
         wire::decode::<Response>("response", &answer).unwrap().result
     }
 }
 
-/// Every value of a key, in order; tombstones are none.
+/// The sorted values of a key, without tombstones.
 pub(crate) fn values(got: Got) -> Vec<String> {
     let values = got.siblings.into_iter().filter_map(|sibling| sibling.value);
     let mut values: Vec<String> = values.map(|value| text(&value)).collect();
@@ -99,7 +99,6 @@ pub(crate) fn values(got: Got) -> Vec<String> {
     values
 }
 
-/// A value as the text that it was written as.
 pub(crate) fn text(value: &Value) -> String {
     String::from_utf8(value.as_bytes().to_vec()).unwrap()
 }

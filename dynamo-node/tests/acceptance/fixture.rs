@@ -1,4 +1,4 @@
-//! A cluster of three real processes, a client, and an onlooker at each node.
+//! A cluster of real processes, with client, admin and observer connections.
 
 use std::fs;
 use std::path::Path;
@@ -22,7 +22,6 @@ use crate::ledger::Ledger;
 /// The nodes, as the testkit numbers them.
 pub(crate) const NODES: [usize; 3] = [1, 2, 3];
 
-/// A cluster and its users.
 pub(crate) struct Fixture {
     pub(crate) cluster: Cluster,
     pub(crate) runtime: Runtime,
@@ -36,12 +35,12 @@ pub(crate) struct Fixture {
 }
 
 impl Fixture {
-    /// Three nodes that serve.
+    /// Starts three nodes.
     pub(crate) fn new() -> Self {
         Self::of(&[])
     }
 
-    /// A cluster that serves, made with these arguments of `dynamo-node dev`.
+    /// Starts a cluster with these arguments to `dynamo-node dev`.
     pub(crate) fn of(arguments: &[&str]) -> Self {
         let fixture = Self::with_any_quorum(arguments);
         let quorum = fixture.client.map().quorum;
@@ -49,7 +48,7 @@ impl Fixture {
         fixture
     }
 
-    /// The same, for a test that starts at another replication factor than 3.
+    /// Like [`Self::of`], but allows an initial replication factor other than 3.
     pub(crate) fn with_any_quorum(arguments: &[&str]) -> Self {
         let lab = Lab::on_disk();
         let cluster = lab.dev(arguments);
@@ -77,8 +76,8 @@ impl Fixture {
         }
     }
 
-    /// A cluster that serves, whose nodes have these lines at the end of their files. They run on one, two and three threads in turn,
-    /// with as many shards.
+    /// Starts a cluster with `lines` appended to each node's configuration. The nodes cycle through one, two
+    /// and three threads and shards.
     pub(crate) fn tuned(arguments: &[&str], lines: &str) -> Self {
         let mut fixture = Self::of(arguments);
         let nodes = 1..=fixture.cluster.addresses().len();
@@ -95,17 +94,16 @@ impl Fixture {
         fixture
     }
 
-    /// A client that has just come, and knows no more than the profile's addresses.
+    /// A new client that knows only the profile's addresses.
     pub(crate) fn newcomer(&self) -> Client {
         self.runtime.block_on(Client::connect(&self.profile)).unwrap()
     }
 
-    /// The same, as many as are wanted.
     pub(crate) fn newcomers(&self, count: usize) -> Vec<Client> {
         (0..count).map(|_| self.newcomer()).collect()
     }
 
-    /// Where `dynamo-ctl` runs.
+    /// The working directory of `dynamo-ctl`.
     pub(crate) fn home(&self) -> &Path {
         self.lab.path()
     }
@@ -115,38 +113,38 @@ impl Fixture {
         self.lab.ctl(arguments)
     }
 
-    /// The newest view of the cluster that any node has which answers.
+    /// The newest cluster view among the reachable nodes.
     pub(crate) fn view(&self) -> Option<ClusterView> {
         let newest = self.observer.newest_cluster(self.cluster.addresses());
         self.runtime.block_on(newest).ok().map(|(view, _)| view)
     }
 
-    /// The cluster as one node has it, if that answers.
+    /// One node's cluster view, or `None` if it does not respond.
     pub(crate) fn view_of(&self, n: usize) -> Option<ClusterView> {
         let asked = self.observer.newest_cluster(&self.cluster.addresses()[n - 1..n]);
         self.runtime.block_on(asked).ok().map(|(view, _)| view)
     }
 
-    /// Which nodes answer for each partition, as any node has it.
+    /// The ring, according to any node.
     pub(crate) fn ring(&self) -> RingView {
         self.runtime.block_on(self.observer.ring_of_any(self.cluster.addresses())).unwrap()
     }
 
-    /// What a node takes in or gives up at this moment; nothing, if it does not answer.
+    /// A node's current transfers. Empty if it does not respond.
     pub(crate) fn transfers_at(&self, n: usize) -> Vec<Transfer> {
         let address = self.cluster.addresses()[n - 1];
         let answers = self.runtime.block_on(self.observer.transfers_of_all(&[address]));
         answers.into_iter().filter_map(|(_, answer)| answer.ok()).flatten().collect()
     }
 
-    /// Asks a node to stop, as a service manager does, and waits until it has.
+    /// Sends SIGTERM to a node and waits for it to exit.
     pub(crate) fn stop(&self, n: usize) {
         let pid = self.cluster.pid(n);
         kill_process(Pid::from_raw(pid).unwrap(), Signal::TERM).unwrap();
         assert!(await_until(PATIENCE, || !is_alive(pid)), "node-{n} does not stop");
     }
 
-    /// A way to ask this node, and no other.
+    /// Connects to this node only.
     pub(crate) fn door(&self, n: usize) -> Door {
         let address = self.cluster.addresses()[n - 1];
         let bucket = self.client.map().bucket_named(&self.bucket).unwrap().0;
@@ -157,12 +155,12 @@ impl Fixture {
         })
     }
 
-    /// What a node says of itself; `None`: it does not answer.
+    /// A node's status, or `None` if it does not respond.
     pub(crate) fn status(&self, n: usize) -> Option<NodeStatus> {
         self.runtime.block_on(self.observer.status(self.cluster.addresses()[n - 1])).ok()
     }
 
-    /// Looks at a node again and again, until it is as wanted.
+    /// Polls a node's status until it matches.
     pub(crate) fn await_status(&self, n: usize, what: &str, wanted: impl Fn(&NodeStatus) -> bool) {
         let mut last = None;
         let come_true = await_until(PATIENCE, || {
@@ -172,17 +170,17 @@ impl Fixture {
         assert!(come_true, "not in time: {what}; node-{n} is {last:#?}");
     }
 
-    /// Waits until a node may say "not found" of everything that it owns.
+    /// Waits until a node has caught up in all its partitions.
     pub(crate) fn await_compared(&self, n: usize) {
         self.await_status(n, "every partition is compared", is_compared);
     }
 
-    /// Waits until the other nodes count on this one.
+    /// Waits until the other nodes see this one as up.
     pub(crate) fn await_up(&self, n: usize) {
         self.await_seen(n, |seen| seen == Liveness::Up);
     }
 
-    /// Waits until the other nodes see this one so, or worse.
+    /// Waits until the other nodes see this one as `at_least` or worse.
     pub(crate) fn await_missed(&self, n: usize, at_least: Liveness) {
         self.await_seen(n, |seen| seen >= at_least);
     }
@@ -192,7 +190,7 @@ impl Fixture {
         self.await_seen_by(&others, n, wanted);
     }
 
-    /// Waits until each of these nodes sees that one so.
+    /// Waits until the liveness of node `n` matches on each of `others`.
     pub(crate) fn await_seen_by(&self, others: &[usize], n: usize, wanted: impl Fn(Liveness) -> bool) {
         let node = self.id_of(n);
         for other in others {
@@ -202,14 +200,14 @@ impl Fixture {
         }
     }
 
-    /// A node's id, by the address that it was declared with.
+    /// Looks up a node's id by its address in the cluster map.
     pub(crate) fn id_of(&self, n: usize) -> NodeId {
         let (map, address) = (self.client.map(), self.cluster.addresses()[n - 1]);
         let member = map.members.iter().find(|(_, member)| member.address == address);
         *member.unwrap().0
     }
 
-    /// Waits until these nodes have come to rest: compared, no hints left, and each with so many records.
+    /// Waits until each of these nodes has caught up, has no hints and stores `records` records.
     pub(crate) fn await_settled(&self, nodes: &[usize], records: usize) {
         for &n in nodes {
             self.await_status(n, &format!("{records} records, all compared, no hints"), |status| {
@@ -219,26 +217,26 @@ impl Fixture {
         }
     }
 
-    /// Writes so many keys through the client; none of them may fail.
+    /// Writes `count` keys through the client. Panics on any failure.
     pub(crate) fn write(&self, prefix: &str, count: usize) -> Ledger {
         let ledger = Ledger::of(prefix, count);
         self.runtime.block_on(ledger.write(&self.client, &self.bucket));
         ledger
     }
 
-    /// The same with values of a few kilobytes.
+    /// Like [`Self::write`], with values of a few kilobytes.
     pub(crate) fn write_long(&self, prefix: &str, count: usize) -> Ledger {
         let ledger = Ledger::of_long(prefix, count);
         self.runtime.block_on(ledger.write(&self.client, &self.bucket));
         ledger
     }
 
-    /// Reads everything through the client with its usual timeout; nothing may fail, and nothing may be missing.
+    /// Asserts that the client reads every expected value within its default timeout.
     pub(crate) fn read_back(&self, ledger: &Ledger) {
         self.runtime.block_on(ledger.read_back(&self.client, &self.bucket));
     }
 
-    /// Reads everything through one node; nothing may fail, and nothing may be missing.
+    /// Asserts that one node returns every expected value.
     pub(crate) fn read_back_at(&self, n: usize, ledger: &Ledger, r: u8, strict: bool) {
         let door = self.door(n);
         self.runtime.block_on(ledger.read_back_at(&door, r, strict));
@@ -246,7 +244,7 @@ impl Fixture {
 }
 
 impl Drop for Fixture {
-    /// What the nodes have logged goes with their folder; after a failure it is what one wants to read.
+    /// Prints the nodes' logs after a failure, before their directory is deleted.
     #[expect(clippy::print_stderr, reason = "the test has failed, and somebody looks")]
     fn drop(&mut self) {
         if thread::panicking() {

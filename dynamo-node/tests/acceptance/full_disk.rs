@@ -1,4 +1,4 @@
-//! A node has no room for writes. It is told so by its low-water mark; nothing here fills a disk.
+//! A node runs out of disk space. The test raises its low-water mark instead of filling a disk.
 
 use std::fs;
 use std::io::{Write, read_to_string};
@@ -10,8 +10,8 @@ use crate::fixture::{Fixture, NODES};
 
 const KEYS: usize = 150;
 
-/// One of three nodes is below its low-water mark: it refuses to write and says why, to clients and to onlookers, and
-/// goes on reading. The cluster serves without an error; what the node could not take comes home once it has room.
+/// A node below its low-water mark rejects writes, reports why, and still serves reads. The cluster returns
+/// no errors, and the node catches up once it has space.
 #[test]
 fn a_node_without_room_refuses_writes_and_the_others_serve() {
     let mut fixture = Fixture::new();

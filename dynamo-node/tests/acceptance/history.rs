@@ -1,42 +1,35 @@
-//! The history of a few keys that many write: every write, whom it replaced, and every read; and judging the cluster by it.
+//! Records and checks the reads and writes of a few contended keys.
 //!
-//! A write names everything that its writer saw of the key, and replaces just that. So writes form a graph, and two things
-//! can be said of any set of values that a key has later. A value whose write was acknowledged is among them, or something
-//! that replaced it is, directly or by others between; else it was *lost*. And nothing is among them that an acknowledged
-//! write or deletion replaced; else it is *back*.
+//! Each write supersedes exactly the values that its client had read, so the writes form a graph. A later
+//! read must include each acknowledged value or one of its descendants, or the value is *lost*. It must
+//! include no value that an acknowledged write or deletion superseded, or the value is *back*.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A write's name, which is also the value that it writes.
+/// A unique value, which also identifies its write.
 pub(crate) type Word = String;
 
 /// A write or a deletion.
 #[derive(Debug, Clone)]
 pub(crate) struct Act {
-    /// Of which key.
     pub(crate) key: String,
-    /// What was written; `None`: the key was deleted.
+    /// `None` for a deletion.
     pub(crate) word: Option<Word>,
-    /// What the writer saw, and replaced.
+    /// The values that it supersedes.
     pub(crate) saw: BTreeSet<Word>,
-    /// Whether the writer was told that it is done. Else it may be, or not.
+    /// If false, the outcome is unknown.
     pub(crate) is_acknowledged: bool,
 }
 
-/// A read.
 #[derive(Debug, Clone)]
 pub(crate) struct Sight {
-    /// Who read.
     pub(crate) client: usize,
-    /// Which key.
     pub(crate) key: String,
-    /// What it was told.
     pub(crate) words: BTreeSet<Word>,
-    /// What this client itself had done last with this key, and was told that it is done.
+    /// This client's last acknowledged write to the key.
     pub(crate) own: Option<Act>,
 }
 
-/// What happened to all keys.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct History {
     acts: Vec<Act>,
@@ -44,12 +37,12 @@ pub(crate) struct History {
 }
 
 impl History {
-    /// A write or deletion has ended, one way or the other.
+    /// Records a write or deletion, whatever its outcome.
     pub(crate) fn act(&mut self, act: Act) {
         self.acts.push(act);
     }
 
-    /// A read was answered.
+    /// Records a successful read.
     pub(crate) fn sight(&mut self, sight: Sight) {
         self.sights.push(sight);
     }
@@ -59,13 +52,13 @@ impl History {
         self.acts.iter().map(|act| act.key.clone()).collect()
     }
 
-    /// How much happened: writes, deletions, reads.
+    /// The numbers of writes, deletions and reads.
     pub(crate) fn count(&self) -> (usize, usize, usize) {
         let written = self.acts.iter().filter(|act| act.word.is_some()).count();
         (written, self.acts.len() - written, self.sights.len())
     }
 
-    /// What is wrong with these values as the last state of a key.
+    /// Checks a key's final values, and returns the violations.
     pub(crate) fn wrongs_of(&self, key: &str, last: &BTreeSet<Word>) -> Vec<String> {
         let graph = self.graph(key);
         let mut wrongs = Vec::new();
@@ -83,7 +76,7 @@ impl History {
         wrongs
     }
 
-    /// Reads that went back behind what the same client had been told was done.
+    /// Returns the violations of read-your-writes.
     pub(crate) fn wrong_sights(&self) -> Vec<String> {
         self.keys().iter().flat_map(|key| self.wrong_sights_of(key)).collect()
     }
@@ -119,7 +112,7 @@ impl History {
     }
 }
 
-/// Who replaced whom in one key. A write that nobody was told of may be there, so it counts as one that replaces.
+/// The causal graph of one key. It includes unacknowledged writes, since they may have taken effect.
 #[derive(Debug, Default)]
 struct Graph {
     words: BTreeSet<Word>,
@@ -128,7 +121,7 @@ struct Graph {
 }
 
 impl Graph {
-    /// Whether a word, or something that replaced it, is among these. What was deleted is nowhere, and is not missed.
+    /// Whether a value or one of its descendants is in the set, or was deleted.
     fn covers(&self, words: &BTreeSet<Word>, word: &Word) -> bool {
         let (mut seen, mut left) = (BTreeSet::new(), vec![word]);
         while let Some(word) = left.pop() {
@@ -146,7 +139,7 @@ impl Graph {
         false
     }
 
-    /// These words, and all that they replaced, directly or by others between.
+    /// These values and all their ancestors.
     fn past(&self, words: &BTreeSet<Word>) -> BTreeSet<Word> {
         let (mut past, mut left) = (BTreeSet::new(), words.iter().collect::<Vec<_>>());
         while let Some(word) = left.pop() {
@@ -158,7 +151,7 @@ impl Graph {
     }
 }
 
-/// A history by hand: whether what would be wrong is found.
+/// Tests the checker on a fixed history.
 #[test]
 fn what_is_lost_or_back_is_found() {
     let words = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect::<BTreeSet<_>>();

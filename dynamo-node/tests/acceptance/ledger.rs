@@ -1,4 +1,5 @@
-//! The ledger: what was acknowledged, and holding the cluster to it.
+//! A set of expected values, with helpers to write and verify them. The helpers panic on a failed request
+//! unless they return it.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -11,10 +12,10 @@ use tokio::task::JoinSet;
 
 use crate::door::{Door, values};
 
-/// How many requests are under way at once.
+/// The number of requests in flight.
 const AT_ONCE: usize = 16;
 
-/// What makes a value of about thirty bytes one of four kilobytes.
+/// Grows a value of about 30 bytes to 4 kB.
 const LONG_REPEATS: usize = 128;
 
 /// Keys, each written once, with their values.
@@ -22,12 +23,12 @@ const LONG_REPEATS: usize = 128;
 pub(crate) struct Ledger(BTreeMap<String, String>);
 
 impl Ledger {
-    /// So many keys with this prefix.
+    /// Generates `count` keys with this prefix.
     pub(crate) fn of(prefix: &str, count: usize) -> Self {
         Self((0..count).map(|n| (format!("{prefix}-{n}"), format!("what {prefix} put under {n}"))).collect())
     }
 
-    /// The same with values of a few kilobytes.
+    /// Like [`Self::of`], with values of a few kilobytes.
     pub(crate) fn of_long(prefix: &str, count: usize) -> Self {
         let Self(short) = Self::of(prefix, count);
         Self(short.into_iter().map(|(key, value)| (key, value.repeat(LONG_REPEATS))).collect())
@@ -37,23 +38,22 @@ impl Ledger {
         self.0.len()
     }
 
-    /// What a key's value should be.
     pub(crate) fn value(&self, key: &str) -> Option<String> {
         self.0.get(key).cloned()
     }
 
-    /// A key's value was acknowledged.
+    /// Records an acknowledged value.
     pub(crate) fn enter(&mut self, key: String, value: String) {
         self.0.insert(key, value);
     }
 
-    /// Both.
+    /// The union of both sets.
     pub(crate) fn and(mut self, other: Self) -> Self {
         self.0.extend(other.0);
         self
     }
 
-    /// Writes it all through a client; nothing may fail.
+    /// Writes all entries.
     pub(crate) async fn write(&self, client: &Client, bucket: &Name) {
         self.each(|key, value| {
             let (client, bucket) = (client.clone(), bucket.clone());
@@ -65,7 +65,7 @@ impl Ledger {
         .await;
     }
 
-    /// Reads it all through a client; nothing may fail, and nothing may be missing.
+    /// Asserts that a client reads every value.
     pub(crate) async fn read_back(&self, client: &Client, bucket: &Name) {
         self.each(|key, value| {
             let (client, bucket) = (client.clone(), bucket.clone());
@@ -78,7 +78,7 @@ impl Ledger {
         .await;
     }
 
-    /// Reads it all through one node; nothing may fail, and nothing may be missing.
+    /// Asserts that one node returns every value.
     pub(crate) async fn read_back_at(&self, door: &Door, r: u8, strict: bool) {
         self.each(|key, value| {
             let door = door.clone();
@@ -91,7 +91,7 @@ impl Ledger {
         .await;
     }
 
-    /// The entries at which `chooses` says so, by their place, and the others.
+    /// Splits the entries into those whose index matches and the rest.
     pub(crate) fn split(self, chooses: impl Fn(usize) -> bool) -> (Self, Self) {
         let (chosen, others): (Vec<_>, Vec<_>) =
             self.0.into_iter().enumerate().partition(|(place, _)| chooses(*place));
@@ -104,12 +104,11 @@ impl Ledger {
         Self(self.0.keys().map(|key| (key.clone(), format!("{what} under {key}"))).collect())
     }
 
-    /// Every key with its value.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.iter().map(|(key, value)| (key.as_str(), value.as_str()))
     }
 
-    /// Reads every key and replaces what was seen; nothing may fail.
+    /// Reads every key and overwrites it with that context.
     pub(crate) async fn replace(&self, client: &Client, bucket: &Name) {
         self.each(|key, value| {
             let (client, bucket, key) = (client.clone(), bucket.clone(), Key::new(key).unwrap());
@@ -122,7 +121,7 @@ impl Ledger {
         .await;
     }
 
-    /// Reads every key and deletes what was seen; nothing may fail.
+    /// Reads every key and deletes it with that context.
     pub(crate) async fn delete(&self, client: &Client, bucket: &Name) {
         self.each(|key, _| {
             let (client, bucket, key) = (client.clone(), bucket.clone(), Key::new(key).unwrap());
@@ -135,7 +134,7 @@ impl Ledger {
         .await;
     }
 
-    /// Reads it all through one node, which must have none of it any more.
+    /// Asserts that one node finds none of the keys.
     pub(crate) async fn miss_at(&self, door: &Door, r: u8) {
         self.each(|key, _| {
             let door = door.clone();
@@ -146,7 +145,7 @@ impl Ledger {
         .await;
     }
 
-    /// Reads it all through a client, which must find none of it; nothing may fail.
+    /// Asserts that a client finds none of the keys.
     pub(crate) async fn miss(&self, client: &Client, bucket: &Name) {
         self.each(|key, _| {
             let (client, bucket) = (client.clone(), bucket.clone());
@@ -157,7 +156,7 @@ impl Ledger {
         .await;
     }
 
-    /// Reads it all through one node, up to the first failure. Whatever is answered has to be that it is gone.
+    /// Like [`Self::miss_at`], but returns the first failed request.
     pub(crate) async fn try_miss_at(&self, door: &Door, r: u8) -> Result<(), Failure> {
         for key in self.0.keys() {
             assert_eq!(door.get(key, r, false).await?, Vec::<String>::new(), "{key} is back");
@@ -165,7 +164,7 @@ impl Ledger {
         Ok(())
     }
 
-    /// Reads it all through one node, where some of it may be gone: how much is left. Nothing may fail or be another value.
+    /// Counts the keys that one node still finds, and asserts that their values are correct.
     pub(crate) async fn left_at(&self, door: &Door, r: u8) -> usize {
         let mut left = 0;
         for (key, value) in &self.0 {
@@ -176,7 +175,7 @@ impl Ledger {
         left
     }
 
-    /// Reads it all through one node, up to the first failure. Whatever is answered has to be right.
+    /// Like [`Self::read_back_at`], but returns the first failed request.
     pub(crate) async fn try_read_at(&self, door: &Door, r: u8) -> Result<(), Failure> {
         for (key, value) in &self.0 {
             assert_eq!(door.get(key, r, false).await?, std::slice::from_ref(value), "{key}");
@@ -184,7 +183,7 @@ impl Ledger {
         Ok(())
     }
 
-    /// Does the same with each entry, some at once.
+    /// Runs a task for each entry, with bounded concurrency.
     async fn each<D>(&self, does: impl Fn(String, String) -> D)
     where
         D: Future<Output = ()> + Send + 'static,
@@ -192,7 +191,7 @@ impl Ledger {
         let mut under_way = JoinSet::new();
         for (key, value) in &self.0 {
             if under_way.len() >= AT_ONCE {
-                // A panic of one is the test's.
+                // Propagate a task's panic.
                 under_way.join_next().await.unwrap().unwrap();
             }
             under_way.spawn(does(key.clone(), value.clone()));
@@ -201,7 +200,7 @@ impl Ledger {
     }
 }
 
-/// Writes a key that nobody else writes.
+/// Writes a key without a context.
 pub(crate) async fn put(client: &Client, bucket: &Name, key: &str, value: &str) -> Result<(), ClientError> {
     let (key, value) = (Key::new(key.to_owned()).unwrap(), Value::from(value.to_owned()));
     client.put(bucket, &key, value, &PutOptions::default()).await.map(|_| ())

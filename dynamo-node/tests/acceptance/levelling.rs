@@ -1,4 +1,4 @@
-//! Replicas become equal by being compared, whether anybody reads or not (Dynamo §4.7).
+//! Anti-entropy makes replicas converge without any reads (Dynamo §4.7).
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -13,13 +13,12 @@ use crate::ledger::Ledger;
 
 const KEYS: usize = 60;
 
-/// Comparisons on a schedule: never in this test's life, and all the time.
+/// Configurations in which scheduled anti-entropy never runs, and runs constantly.
 const SELDOM: &str = "[core]\ndown_after_ms = 2500\nrepair_interval_ms = 86400000\n";
 const OFTEN: &str = "[core]\ndown_after_ms = 2500\nrepair_interval_ms = 500\n";
 
-/// Three of five nodes own some keys. One of the three is frozen while they are written; the one node that keeps hints for
-/// it loses its disk. Nobody reads. An administrator who has replicas compared brings the owner level; the next time it is
-/// found out by the schedule. Then the others are killed, and the owner alone has it all.
+/// An owner is paused during writes, and the only node with its hints is wiped. Without any reads, a manual
+/// repair and then a scheduled one bring the owner up to date. It finally serves all keys alone.
 #[test]
 fn an_owner_that_missed_writes_without_a_hint_is_brought_level_and_nobody_has_to_read() {
     let mut fixture = Fixture::tuned(&["--nodes", "5", "--partitions", "64"], SELDOM);
@@ -53,7 +52,7 @@ fn an_owner_that_missed_writes_without_a_hint_is_brought_level_and_nobody_has_to
     fixture.read_back_at(trio.absent, &all, 1, true);
 }
 
-/// Three nodes that own the same partitions, one of which misses something, and the two others of five.
+/// The roles of five nodes: three owners of the same partitions, of which one misses writes, and two others.
 struct Trio {
     absent: usize,
     present: [usize; 2],
@@ -72,9 +71,9 @@ impl Trio {
         Self { absent, present: [one, other], keeper, bystander }
     }
 
-    /// Has the absent one miss what is written, hints included; in the end all five serve.
+    /// Makes `absent` miss these writes and their hints. All five nodes are up afterwards.
     fn miss(&self, fixture: &mut Fixture, ledger: &Ledger) {
-        // With one fallback left it is known who keeps the hints; and who is down for everybody is not even written to.
+        // With one fallback left, it gets all hints. No writes are sent to a node that all peers see as down.
         fixture.cluster.kill9(self.bystander);
         fixture.cluster.freeze(self.absent);
         let [one, other] = self.present;

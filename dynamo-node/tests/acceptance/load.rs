@@ -1,9 +1,7 @@
-//! A load: clients that put keys of their own, read back what they were told is there, and update a few keys that all
-//! of them want at once.
+//! Background clients that write and read back their own keys, and update a few shared hot keys.
 //!
-//! The keys that are wanted by all are sets: an update reads every sibling and writes their union with a word of its
-//! own. So a word that was acknowledged is in some sibling for ever, whatever was merged with it; one that is in none
-//! was lost.
+//! A hot key holds a set of words. An update writes the union of all siblings plus a unique word, so an
+//! acknowledged word that is in no sibling was lost.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
@@ -23,16 +21,14 @@ use crate::fixture::Fixture;
 use crate::ledger::{Ledger, get, put, told};
 use crate::timeline::Timeline;
 
-/// How many clients there are.
 const CLIENTS: usize = 16;
 
-/// How many keys are wanted by all.
 const HOT_KEYS: usize = 3;
 
-/// How long a client rests between two requests, so that what it wrote can be read back in bounded time.
+/// The pause between a client's requests, which bounds the amount of data to verify.
 const REST: Duration = Duration::from_millis(25);
 
-/// Clients at work.
+/// A handle to the running clients.
 pub(crate) struct Load {
     work: Arc<Work>,
     clients: JoinSet<()>,
@@ -47,26 +43,25 @@ struct Work {
     timeline: Timeline,
 }
 
-/// What came of it.
 #[derive(Debug, Default)]
 pub(crate) struct Report {
-    /// What was acknowledged of the clients' own keys.
+    /// The acknowledged writes to the clients' own keys.
     pub(crate) ledger: Ledger,
-    /// What was acknowledged of the keys that all of them want.
+    /// The acknowledged words of each hot key.
     pub(crate) words: BTreeMap<String, BTreeSet<String>>,
-    /// Requests that the client said had failed, or of which it did not know.
+    /// Requests that failed or had an unknown outcome.
     pub(crate) errors: Vec<String>,
-    /// Answers that contradict what was acknowledged.
+    /// Reads that contradict an acknowledged write.
     pub(crate) lies: Vec<String>,
 }
 
 impl Load {
-    /// Begins; waits until it has got going.
+    /// Starts the clients, and waits for their first requests to complete.
     pub(crate) fn start(fixture: &Fixture) -> Self {
         Self::start_with(fixture, CLIENTS)
     }
 
-    /// The same with this many clients.
+    /// Like [`Self::start`], with `count` clients.
     pub(crate) fn start_with(fixture: &Fixture, count: usize) -> Self {
         let work = Arc::new(Work {
             client: fixture.client.clone(),
@@ -85,19 +80,19 @@ impl Load {
         load
     }
 
-    /// Says what is done to the cluster now.
+    /// Adds an event to the timeline.
     pub(crate) fn happens(&self, what: String) {
         self.work.timeline.happens(what);
     }
 
-    /// Waits until so many further requests have come to an end, whatever that was.
+    /// Waits for this many more requests to end, successfully or not.
     pub(crate) fn await_more(&self, requests: usize) {
         let wanted = self.work.done.load(Relaxed) + requests;
         let come = await_until(PATIENCE, || self.work.done.load(Relaxed) >= wanted);
         assert!(come, "the clients do not get on: {:#?}", self.work.report());
     }
 
-    /// Lets every client finish what it is at.
+    /// Stops the clients after their current requests.
     pub(crate) fn finish(self, fixture: &Fixture) -> Report {
         self.work.is_over.store(true, Relaxed);
         fixture.runtime.block_on(self.clients.join_all());
@@ -105,7 +100,7 @@ impl Load {
         std::mem::take(&mut *self.work.report())
     }
 
-    /// Takes the clients away in the middle of what they are at.
+    /// Aborts the clients in the middle of their requests.
     pub(crate) fn abandon(mut self, fixture: &Fixture) -> Report {
         fixture.runtime.block_on(self.clients.shutdown());
         std::mem::take(&mut *self.work.report())
@@ -185,7 +180,7 @@ impl Report {
         self.ledger.len() + self.words.len()
     }
 
-    /// Reads everything at r=2 through one node: nothing that was acknowledged may be missing.
+    /// Asserts that one node returns all acknowledged writes at R=2.
     pub(crate) fn read_back_at(&self, fixture: &Fixture, n: usize) {
         fixture.read_back_at(n, &self.ledger, 2, false);
         let door = fixture.door(n);

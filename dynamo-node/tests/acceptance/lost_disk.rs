@@ -6,9 +6,8 @@ use crate::fixture::{Fixture, NODES};
 
 const KEYS: usize = 300;
 
-/// A node's disk is replaced: it starts again with its certificate and an empty folder, learns the declared state from the
-/// others, and is refilled by them; no request notices. Then another node goes, and what it held is read from the one
-/// that was empty.
+/// A node restarts with its certificate and an empty directory, and gets the metadata and its records from
+/// its peers while no request fails. It then serves them with another node down.
 #[test]
 fn a_node_whose_data_was_removed_is_refilled_by_the_others() {
     let mut fixture = Fixture::new();

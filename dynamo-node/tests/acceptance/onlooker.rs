@@ -1,4 +1,4 @@
-//! The onlooker: what nodes say of deleted keys, of conflicts, and of what they have set aside.
+//! Queries nodes about purges, conflicts and quarantined records.
 
 use std::collections::BTreeMap;
 
@@ -13,25 +13,25 @@ use crate::fixture::Fixture;
 use crate::ledger::Ledger;
 use crate::steward::LONG;
 
-/// Everything that is deleted goes as soon as may be; nobody is missed for long.
+/// A configuration with fast failure detection and the earliest possible purges.
 pub(crate) const REAPS_SOON: &str = "[core]\ndown_after_ms = 2500\nrequest_timeout_max_ms = 4000\n\
      reap_after_ms = 4500\nreap_interval_ms = 500\n";
 
-/// As many as one page may have.
+/// The largest allowed page size.
 const PAGE_MAX: u32 = 1_024;
 
 impl Fixture {
-    /// Deletes all of it through the client; nothing may fail.
+    /// Deletes all these keys. Panics on any failure.
     pub(crate) fn delete(&self, ledger: &Ledger) {
         self.runtime.block_on(ledger.delete(&self.client, &self.bucket));
     }
 
-    /// Replaces all of it by these values through the client; nothing may fail.
+    /// Overwrites all these keys. Panics on any failure.
     pub(crate) fn replace(&self, ledger: &Ledger) {
         self.runtime.block_on(ledger.replace(&self.client, &self.bucket));
     }
 
-    /// Reads it all through one node, which must have none of it.
+    /// Asserts that one node finds none of these keys.
     pub(crate) fn miss_at(&self, n: usize, ledger: &Ledger, r: u8) {
         self.runtime.block_on(ledger.miss_at(&self.door(n), r));
     }
@@ -43,12 +43,12 @@ impl Fixture {
         keys.into_iter().filter(is_alive).count()
     }
 
-    /// How many copies these nodes hold together; a node that does not answer is not asked again.
+    /// The total number of records on these nodes. Panics if one does not respond.
     pub(crate) fn copies(&self, nodes: &[usize]) -> u64 {
         nodes.iter().map(|n| self.status(*n).unwrap().store.records).sum()
     }
 
-    /// What all members say of reaping, until it is as wanted.
+    /// Polls these nodes' purge status until it matches.
     pub(crate) fn await_reaping(&self, nodes: &[usize], what: &str, wanted: impl Fn(&[Reaping]) -> bool) {
         let mut last = Vec::new();
         let come_true = await_until(LONG, || {
@@ -59,14 +59,14 @@ impl Fixture {
         assert!(come_true, "not in time: {what}; of reaping is said {last:#?}");
     }
 
-    /// Waits until nothing waits to be reaped, and nobody holds anything up.
+    /// Waits until no purge is pending or blocked.
     pub(crate) fn await_reaped(&self) {
         self.await_reaping(&self.members(), "nothing waits", |told| {
             told.iter().all(|reaping| reaping.waiting == 0 && reaping.held_up.is_empty())
         });
     }
 
-    /// What a node has set aside: each key with its values, in order.
+    /// A node's quarantined keys and their values.
     pub(crate) fn quarantined_at(&self, n: usize) -> BTreeMap<String, Vec<String>> {
         let (address, mut all, mut after) = (self.cluster.addresses()[n - 1], BTreeMap::new(), None);
         loop {
@@ -82,7 +82,8 @@ impl Fixture {
         }
     }
 
-    /// Waits until a node has set just these keys aside: a whole partition at first, of which it forgets what others had too.
+    /// Waits until a node's quarantine holds exactly these entries. It starts with whole partitions, and
+    /// drops the records that peers also have.
     pub(crate) fn await_quarantined(&self, n: usize, wanted: &Ledger) {
         let entry = |(key, value): (&str, &str)| (key.to_owned(), vec![value.to_owned()]);
         let wanted: BTreeMap<String, Vec<String>> = wanted.iter().map(entry).collect();
@@ -96,7 +97,7 @@ impl Fixture {
         assert!(are_there, "{} has not set aside {missing:#?}, and has {others:#?}", Self::name(n));
     }
 
-    /// What the conflict index of a node has.
+    /// The entries of a node's conflict index.
     pub(crate) fn conflicts_at(&self, n: usize) -> BTreeMap<String, ConflictNote> {
         let look = Look::Conflicts(ConflictsAsked { limit: PAGE_MAX, ..ConflictsAsked::all() });
         let seen = self.runtime.block_on(self.observer.ask(self.cluster.addresses()[n - 1], look)).unwrap();

@@ -1,4 +1,4 @@
-//! A node's machine has misbehaved: when it starts again, files of its store are not what it wrote.
+//! A node starts with missing or corrupt store files.
 
 use std::path::{Path, PathBuf};
 
@@ -10,13 +10,14 @@ use crate::ledger::Ledger;
 
 const KEYS: usize = 100;
 
-/// So little is kept in memory that some rows lie in tables.
+/// A small memtable, so that some rows are flushed to tables.
 const TABLES_SOON: &str = "[store]\nmemtable_bytes = 100000\n";
 
-/// Which seeds the long run takes: the first, and how many.
+/// The environment variable with the long run's first seed and seed count.
 const SEEDS: &str = "DYNAMO_DAMAGE_SEEDS";
 
-/// What befalls which file, and what the node says of it. After the last, nothing but the others could tell that anything is missing.
+/// Each file, its corruption and the expected log message. After the last case, only peers could reveal that
+/// data is missing.
 const DAMAGES: [(&str, Damage, &str); 7] = [
     ("db/0.jnl", Damage::Cut, "the store has lost data"),
     ("FORMAT", Damage::Empty, "FORMAT is corrupt"),
@@ -27,11 +28,11 @@ const DAMAGES: [(&str, Damage, &str); 7] = [
     ("db/keyspaces/1", Damage::Missing, "the objects directory is missing"),
 ];
 
-/// Three nodes with everything that was acknowledged, of which the third is about to misbehave.
+/// Three converged nodes, of which the third will be corrupted.
 struct Scene {
     fixture: Fixture,
     ledger: Ledger,
-    /// The third node's data as it once was, and another node's.
+    /// Holds substitute files: an older copy of the third node's data, and another node's data.
     instead: PathBuf,
 }
 
@@ -56,12 +57,12 @@ impl Scene {
         self.fixture.cluster.node(3).join("data")
     }
 
-    /// The node is killed, a file is damaged, and the node is started again. Without a person it comes to have everything.
+    /// Kills the node, corrupts a file and restarts it. It must recover all data without intervention.
     fn befall(&mut self, file: &Path, damage: Damage, at: u64) {
         self.fixture.cluster.kill9(3);
         let instead = self.instead.join(if damage == Damage::Older { "older" } else { "anothers" });
         let path = self.data().join(file);
-        // A table may have been merged away since it was listed.
+        // A table may have been compacted away since it was listed.
         if path.exists() {
             _ = damage.befall(&path, at, &instead.join(file));
         }
@@ -70,7 +71,7 @@ impl Scene {
         self.fixture.read_back_at(3, &self.ledger, 2, false);
     }
 
-    /// The node is asked alone.
+    /// Asserts that the node serves all data with its peers down.
     fn check_alone(&mut self) {
         for n in [1, 2] {
             self.fixture.cluster.kill9(n);
@@ -104,7 +105,7 @@ fn every_file_of_a_node_damaged_for_many_seeds() {
         let mut scene = Scene::set();
         for (number, file) in (1..).zip(files(&scene.data())) {
             for damage in Damage::ALL.into_iter().filter(|damage| is_found_at_a_start(&file, *damage)) {
-                // Somewhere else in each file for each seed.
+                // Vary the offset by file and seed.
                 scene.befall(&file, damage, (seed * number).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 8);
                 scene.check_alone();
             }
@@ -112,7 +113,8 @@ fn every_file_of_a_node_damaged_for_many_seeds() {
     }
 }
 
-/// Damage within a table is found when its rows are read. A bit of `FORMAT` may make it name another form, which a person has to judge.
+/// Corruption inside a table is found only when its rows are read. A flipped bit in `FORMAT` may name another
+/// format, which needs an operator.
 fn is_found_at_a_start(file: &Path, damage: Damage) -> bool {
     let is_table = file.parent().is_some_and(|folder| folder.ends_with("tables"));
     let is_within = matches!(damage, Damage::FlippedBit | Damage::Older | Damage::Anothers);

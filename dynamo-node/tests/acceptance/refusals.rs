@@ -1,4 +1,4 @@
-//! What cannot be done to a ring is refused with the reason, and nothing is staged by halves.
+//! Invalid ring changes are rejected with a reason, and never partly staged.
 
 use std::fs;
 
@@ -9,17 +9,16 @@ use shared::wire::plan::Change;
 
 use crate::fixture::Fixture;
 
-/// Exit codes of `dynamo-ctl`, as its manual has them.
+/// The documented exit codes of `dynamo-ctl`.
 const USAGE: i32 = 2;
 const NOT_FOUND: i32 = 4;
 const CONFLICT: i32 = 5;
 const REFUSED: i32 = 9;
 
-/// A command, its exit code, and a part of what it says.
+/// A command, its exit code and a substring of its error.
 type Refusal<'a> = (&'a [&'a str], i32, &'a str);
 
-/// Everything that an administrator may get wrong about a node, with a node that waits under its own name, and one that
-/// waits under the name of a member.
+/// Covers invalid node commands with one waiting node, and with another that has a member's name.
 #[test]
 fn what_cannot_be_done_to_a_node_is_refused_with_the_reason_and_nothing_is_staged() {
     let mut fixture = Fixture::of(&["--partitions", "64"]);
@@ -50,7 +49,7 @@ fn what_cannot_be_done_to_a_node_is_refused_with_the_reason_and_nothing_is_stage
         assert!(matches!(failure, Failure::Refused { .. }), "{failure:?}");
     }
 
-    // Gone before it was let in.
+    // The waiting node dies before it joins.
     fixture.cluster.kill9(four);
     fixture.await_view("node-4 is forgotten", |view| {
         view.nodes.iter().all(|node| node.name.as_str() != "node-4")
@@ -64,7 +63,7 @@ fn what_cannot_be_done_to_a_node_is_refused_with_the_reason_and_nothing_is_stage
     fixture.refuse(&[(&["join", "node-1"], CONFLICT, "the name node-1 is already used by a member")]);
 }
 
-/// Too few left for N is no matter of staging, as joins may be staged with it: the commit is refused.
+/// Staging may leave fewer than N members, since joins can follow. Only the commit is rejected.
 #[test]
 fn too_few_left_for_all_replicas_is_not_committed_unless_somebody_insists() {
     let fixture = Fixture::of(&["--partitions", "64"]);
@@ -82,7 +81,7 @@ fn too_few_left_for_all_replicas_is_not_committed_unless_somebody_insists() {
     fixture.read_back(&ledger);
 }
 
-/// A plan is for one state of one cluster: it is not committed, nor staged out of a file, when that is another.
+/// A plan is valid for one state of one cluster, whether it is committed by id or applied from a file.
 #[test]
 fn a_plan_that_is_stale_or_of_another_cluster_is_refused() {
     let mut fixture = Fixture::of(&["--partitions", "64"]);

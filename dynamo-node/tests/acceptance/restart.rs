@@ -1,4 +1,4 @@
-//! A node misses writes and comes back. Rule P7: its "not found" counts for nothing before it was compared.
+//! A node misses writes and returns. Its "not found" must not count until it has caught up (rule P7).
 
 use dynamo_testkit::await_until;
 use dynamo_testkit::patience::PATIENCE;
@@ -8,8 +8,8 @@ use crate::ledger::Ledger;
 
 const KEYS: usize = 200;
 
-/// A node is dead while keys are written, then starts again and is asked at once: by the client, which may find it
-/// fastest, and by somebody who asks it alone. Later it has everything, and serves it when it is the last one left.
+/// A node that missed writes is read right after its restart, both directly and through the client. It later
+/// serves all keys alone.
 #[test]
 fn a_node_that_missed_writes_never_says_not_found_and_gets_them_all() {
     let mut fixture = Fixture::new();
@@ -31,8 +31,8 @@ fn a_node_that_missed_writes_never_says_not_found_and_gets_them_all() {
     fixture.read_back_at(3, &ledger, 1, true);
 }
 
-/// The restarted node has compared nothing yet when another one dies: of two nodes, one missed every write. A read may
-/// have to wait, and may be refused. It may not say "not found".
+/// A second node dies before the restarted one, which missed every write, has caught up. Reads may wait or
+/// fail, but must not return "not found".
 #[test]
 fn a_second_node_dies_before_the_first_has_caught_up_and_no_read_says_not_found() {
     let mut fixture = Fixture::new();
@@ -46,7 +46,7 @@ fn a_second_node_dies_before_the_first_has_caught_up_and_no_read_says_not_found(
     }
 }
 
-/// Reads through one node again and again. Failures are fine for a while; an answer has to be the right one.
+/// Retries reads through one node until all succeed. Any response must be correct.
 fn until_all_are_found(fixture: &Fixture, n: usize, ledger: &Ledger) {
     let door = fixture.door(n);
     let mut last = Ok(());

@@ -1,4 +1,4 @@
-//! The ring changes while clients work, by an administrator's hand, and nodes are killed in the middle of it.
+//! Ring changes under load, with nodes killed during the transfers.
 
 use std::fs;
 use std::time::Duration;
@@ -13,16 +13,15 @@ use crate::load::Load;
 use crate::shoppers::{Crowd, Shoppers};
 use crate::steward::CANCELLED;
 
-/// Keys that nobody touches: what there is to move.
+/// The number of idle keys that give transfers something to move.
 const BALLAST: usize = 200;
 
-/// Clients that do not rest for long.
+/// Clients with short pauses.
 const BUSY: Crowd = Crowd { clients: 16, keys: 30, every: Duration::from_millis(100) };
 
-/// Forty clients at a request a second want ten keys. Two nodes join and two leave, one after the other; in each of the four
-/// transfers somebody is killed and started again: the joiner, one whom a joiner reads from, the leaver, and the one who
-/// carries the operation on. No request fails, nothing that was acknowledged is lost, nothing that was deleted or
-/// replaced comes back, and nobody reads what is older than what he wrote.
+/// Forty clients share ten keys while two nodes join and two leave. One node is killed and restarted in each
+/// transfer: the joiner, a source, the leaver and the rebalance coordinator. No request fails, no write is
+/// lost or resurrected, and clients read their own writes.
 #[test]
 fn two_join_and_two_leave_with_a_kill_in_each_transfer_and_nothing_is_lost_or_comes_back() {
     let mut fixture = Fixture::tuned(&["--nodes", "5", "--partitions", "64"], "");
@@ -34,7 +33,7 @@ fn two_join_and_two_leave_with_a_kill_in_each_transfer_and_nothing_is_lost_or_co
     let seven = fixture.add(None);
     let source = |fixture: &Fixture| fixture.await_source_of(seven);
     change(&mut fixture, &shoppers, &["join", &Fixture::name(seven)], source, Without::GoesOn);
-    // The one who carries operations on is not to be the one who leaves.
+    // The rebalance coordinator must not be one of the leavers.
     let conductor = fixture.conductor();
     let leavers: Vec<usize> = fixture.members().into_iter().filter(|n| *n != conductor).collect();
     let (old, new) = (leavers[0], leavers[leavers.len() - 1]);
@@ -48,7 +47,7 @@ fn two_join_and_two_leave_with_a_kill_in_each_transfer_and_nothing_is_lost_or_co
     settle_and_judge(&fixture, &history, &ballast);
 }
 
-/// A cluster of three grows to six and shrinks to four, several nodes at a time, and none of its clients notices.
+/// Some of the plans add or remove several nodes.
 #[test]
 fn a_cluster_of_three_grows_to_six_and_shrinks_to_four_and_no_request_fails() {
     let mut fixture = Fixture::of(&["--partitions", "64"]);
@@ -66,8 +65,8 @@ fn a_cluster_of_three_grows_to_six_and_shrinks_to_four_and_no_request_fails() {
     settle_and_judge(&fixture, &history, &ballast);
 }
 
-/// The lights go out in the midst of a transfer: members and joiner are killed at once under load. When they are back, the
-/// operation goes on by itself, and everything that was acknowledged is there.
+/// All members and the joiner are killed under load. After they restart, the operation resumes and no
+/// acknowledged write is missing.
 #[test]
 fn all_are_killed_in_the_midst_of_a_transfer_and_it_goes_on_when_they_are_back() {
     let mut fixture = Fixture::of(&["--partitions", "64"]);
@@ -97,8 +96,8 @@ fn all_are_killed_in_the_midst_of_a_transfer_and_it_goes_on_when_they_are_back()
     }
 }
 
-/// A joiner dies for good in the midst of being filled. An administrator takes the operation back: the three are as before.
-/// Later the joiner is there again with what it had got; it waits as if it had never been let in, and joins after all.
+/// A joiner dies during its transfer, and the join is cancelled. It restarts with its partial data as a
+/// waiting node, and joins successfully.
 #[test]
 fn a_join_is_taken_back_when_its_joiner_is_dead_and_nobody_notices() {
     let mut fixture = Fixture::of(&["--partitions", "64"]);
@@ -127,7 +126,7 @@ fn a_join_is_taken_back_when_its_joiner_is_dead_and_nobody_notices() {
     settle_and_judge(&fixture, &history, &ballast);
 }
 
-/// A joiner loses its disk in the midst of being filled. It is filled from the beginning, and holds its share in the end.
+/// A joiner is wiped during its transfer. The transfer starts over, and it ends up with its full share.
 #[test]
 fn a_joiner_that_loses_its_disk_on_the_way_is_filled_again() {
     let mut fixture = Fixture::of(&["--partitions", "64"]);
@@ -149,7 +148,7 @@ fn a_joiner_that_loses_its_disk_on_the_way_is_filled_again() {
     settle_and_judge(&fixture, &history, &ballast);
 }
 
-/// A node dies for good, and another takes its place, while clients work.
+/// The replacement runs under load.
 #[test]
 fn a_dead_node_is_replaced_and_no_request_fails() {
     let mut fixture = Fixture::of(&["--partitions", "64"]);
@@ -171,8 +170,8 @@ fn a_dead_node_is_replaced_and_no_request_fails() {
     settle_and_judge(&fixture, &history, &ballast);
 }
 
-/// A member is frozen in the midst of a transfer until others have gone on without it. When it is awake again, it still
-/// believes in what is over; it is corrected, and nothing is lost to it.
+/// A transfer proceeds while a member is paused. The member resumes with stale metadata and catches up,
+/// without losing any write.
 #[test]
 fn a_member_that_has_slept_through_a_transfer_does_no_harm() {
     let mut fixture = Fixture::of(&["--partitions", "64"]);
@@ -198,16 +197,15 @@ fn a_member_that_has_slept_through_a_transfer_does_no_harm() {
     settle_and_judge(&fixture, &history, &ballast);
 }
 
-/// What becomes of an operation while somebody is dead.
+/// How an operation behaves while the killed node is down.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Without {
-    /// It goes on without them.
     GoesOn,
-    /// It waits for them, and says so.
+    /// It waits, and reports the node as the cause.
     Stalls,
 }
 
-/// Changes the ring under load, and has somebody killed in the midst of it and started again.
+/// Changes the ring under load, and kills and restarts a node during the transfer.
 fn change(
     fixture: &mut Fixture,
     shoppers: &Shoppers,
@@ -235,14 +233,15 @@ fn change(
     shoppers.happens("done");
 }
 
-/// Every member is to rest, and each key to have its three copies and no more; then every member is asked for everything.
+/// Waits until all members are healthy and each key has exactly three copies, then checks reads through every
+/// member.
 fn settle_and_judge(fixture: &Fixture, history: &History, ledger: &Ledger) {
     fixture.await_calm();
     fixture.await_copies(history.keys().len() + ledger.len());
     judge(fixture, &fixture.members(), history, ledger);
 }
 
-/// Each of these nodes is asked for everything.
+/// Checks all keys through each of these nodes.
 pub(crate) fn judge(fixture: &Fixture, nodes: &[usize], history: &History, ledger: &Ledger) {
     for &n in nodes {
         let door = fixture.door(n);

@@ -1,5 +1,5 @@
-//! Shoppers: clients, each with connections of its own, that read, replace and delete a few keys that all of them want,
-//! and write down what they did and saw.
+//! Clients that read, overwrite and delete a few shared keys, and record a history. Each has its own
+//! connections.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
@@ -20,22 +20,21 @@ use crate::ledger::told;
 use crate::steward::LONG;
 use crate::timeline::Timeline;
 
-/// Of so many turns with a key, one deletes it.
+/// One in this many turns is a deletion.
 const TURNS_A_DELETION: usize = 8;
 
-/// A client stays with a key for so many turns, so that it reads what it wrote.
+/// A client stays on a key for this many turns, so that it reads its own writes.
 const TURNS_A_KEY: usize = 4;
 
-/// How many there are, and what they want.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Crowd {
     pub(crate) clients: usize,
     pub(crate) keys: usize,
-    /// From the beginning of one turn to the beginning of the next.
+    /// The interval between the starts of a client's turns.
     pub(crate) every: Duration,
 }
 
-/// Shoppers at work.
+/// A handle to the running clients.
 pub(crate) struct Shoppers {
     work: Arc<Work>,
     clients: JoinSet<()>,
@@ -52,7 +51,7 @@ struct Work {
 }
 
 impl Shoppers {
-    /// Begins; waits until each has had a turn.
+    /// Starts the clients, and waits for one turn per client.
     pub(crate) fn start(fixture: &Fixture, crowd: Crowd) -> Self {
         let work = Arc::new(Work {
             crowd,
@@ -73,19 +72,20 @@ impl Shoppers {
         shoppers
     }
 
-    /// Says what is done to the cluster now.
+    /// Adds an event to the timeline.
     pub(crate) fn happens(&self, what: impl Into<String>) {
         self.work.timeline.happens(what.into());
     }
 
-    /// Waits until so many further turns have come to an end, whatever that was.
+    /// Waits for this many more turns to end, successfully or not.
     pub(crate) fn await_more(&self, turns: usize) {
         let wanted = self.work.turns.load(Relaxed) + turns;
         let come = await_until(LONG, || self.work.turns.load(Relaxed) >= wanted);
         assert!(come, "the shoppers do not get on: {:#?}", lock(&self.work.errors));
     }
 
-    /// Lets everybody finish a turn. No request may have failed, and no read gone back behind what the reader had done.
+    /// Stops the clients after their current turns. Asserts that no request failed, and that they read their
+    /// own writes.
     pub(crate) fn finish(self, fixture: &Fixture) -> History {
         self.work.is_over.store(true, Relaxed);
         fixture.runtime.block_on(self.clients.join_all());
@@ -103,19 +103,18 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// One of them.
 struct Shopper {
     number: usize,
     client: Client,
     work: Arc<Work>,
-    /// What it did last with each key, and was told that it is done.
+    /// Its last acknowledged write to each key.
     own: BTreeMap<String, Act>,
 }
 
 impl Shopper {
     async fn shop(mut self) {
         let crowd = self.work.crowd;
-        // One after the other, and not all at the same moment of each second.
+        // Stagger the clients across the interval.
         let share = u32::try_from(self.number).unwrap() * 1000 / u32::try_from(crowd.clients).unwrap();
         let begin = tokio::time::Instant::now() + crowd.every * share / 1000;
         let mut turns = tokio::time::interval_at(begin, crowd.every);
@@ -136,7 +135,7 @@ impl Shopper {
         }
     }
 
-    /// Every other turn only reads; the others go on and replace what was read.
+    /// Reads the key, and on every other turn overwrites or deletes it.
     async fn take_turn(&mut self, turn: usize, key: &str) -> Result<(), ClientError> {
         let (saw, context) = self.look(key).await?;
         match (turn + self.number) % TURNS_A_DELETION {

@@ -1,4 +1,4 @@
-//! The steward: what an administrator does with `dynamo-ctl`, and what has to come of it.
+//! Runs admin commands through `dynamo-ctl`, and waits for their effects.
 
 use std::time::Duration;
 
@@ -14,18 +14,18 @@ use shared::wire::operation::{Operation, OperationState};
 use crate::fixture::{Fixture, is_compared};
 use crate::ledger::told;
 
-/// How long the cluster gets for what takes seconds on a machine that does nothing else.
+/// A generous timeout for steps that take seconds on an idle machine.
 pub(crate) const LONG: Duration = Duration::from_mins(3);
 
-/// So slow that a transfer of some hundred kilobytes takes its time.
+/// A rate at which a few hundred kilobytes take many seconds.
 const SLOW: &str = "20KiB";
 
-/// Exit codes of `op wait`, as its manual has them.
+/// The documented exit codes of `op wait`.
 const DONE: i32 = 0;
 const NOT_FINISHED: i32 = 8;
 pub(crate) const CANCELLED: i32 = 14;
 
-/// What the tool itself waits before it says that an operation goes on; less than the patience with the tool.
+/// The timeout of one `op wait`. It must be below the testkit's timeout for a command.
 const ONE_WAIT: &str = "40s";
 
 impl Fixture {
@@ -34,14 +34,14 @@ impl Fixture {
         format!("node-{n}")
     }
 
-    /// Starts one more node, and waits until the others know that it waits.
+    /// Starts another node, and waits until the members see it waiting to join.
     pub(crate) fn add(&mut self, zone: Option<&str>) -> usize {
         let n = self.cluster.add(zone);
         self.await_waiting(n);
         n
     }
 
-    /// Waits until every member that answers knows that a node waits: the tool may ask any of them.
+    /// Waits until every reachable member sees the node waiting, since `dynamo-ctl` may ask any of them.
     pub(crate) fn await_waiting(&self, n: usize) {
         self.await_node(n, "it is seen waiting", |node| node.status == Status::Waiting);
         let waits = |node: &NodeView| node.name.as_str() == Self::name(n) && node.status == Status::Waiting;
@@ -58,18 +58,18 @@ impl Fixture {
         output.text().to_owned()
     }
 
-    /// Stages this (`node` and what follows), and commits it: the operation that carries it out, by its id.
+    /// Stages a `node` subcommand and commits it. Returns the operation's id.
     pub(crate) fn commit(&self, change: &[&str]) -> String {
         self.do_with_ctl(&[&["node"], change].concat());
         self.commit_staged()
     }
 
-    /// Commits what is staged: the operation that carries it out, by its id.
+    /// Commits the staged changes. Returns the operation's id.
     pub(crate) fn commit_staged(&self) -> String {
         self.do_with_ctl(&["plan", "commit", "--yes", "-o", "name"]).trim().to_owned()
     }
 
-    /// Asks the first node for a change as the tool would, without what the tool checks beforehand.
+    /// Sends an admin request to the first node, without the validation in `dynamo-ctl`.
     pub(crate) fn ask(&self, change: &Admin) -> Result<Done, Failure> {
         let asked = self.administrator.ask(self.cluster.addresses()[0], change);
         self.runtime.block_on(asked).map_err(|error| match error {
@@ -78,12 +78,12 @@ impl Fixture {
         })
     }
 
-    /// Waits until an operation is done, as a person would.
+    /// Waits with `op wait` until an operation succeeds.
     pub(crate) fn await_operation(&self, id: &str) {
         self.await_end(id, DONE);
     }
 
-    /// Waits until an operation has ended, with this exit code of the tool.
+    /// Waits until an operation ends, and asserts the exit code of `op wait`.
     pub(crate) fn await_end(&self, id: &str, code: i32) {
         let mut last = None;
         let has_ended = await_until(LONG, || {
@@ -100,17 +100,17 @@ impl Fixture {
         );
     }
 
-    /// Lets data move so slowly that an operation can be met in its midst.
+    /// Throttles transfers, so that a test can interrupt an operation.
     pub(crate) fn slow_down(&self) {
         self.do_with_ctl(&["transfer", "limit", "--partitions", "4", "--bytes-per-second", SLOW]);
     }
 
-    /// Lets data move as fast as it goes, what moves already too.
+    /// Lifts the throttle, also for running transfers.
     pub(crate) fn speed_up(&self) {
         self.do_with_ctl(&["transfer", "limit", "--partitions", "16", "--bytes-per-second", "none"]);
     }
 
-    /// Waits until an operation says that it waits for a node.
+    /// Waits until an operation reports that it is stalled on this node.
     pub(crate) fn await_stall(&self, id: &str, n: usize) {
         let name = Self::name(n);
         self.await_view(&format!("operation {id} waits for {name}, and says so"), |view| {
@@ -120,13 +120,13 @@ impl Fixture {
         });
     }
 
-    /// The whole of a change, from staging it until nothing is left of it to do.
+    /// Stages and commits a change, and waits for it to finish.
     pub(crate) fn carry_out(&self, change: &[&str]) {
         let operation = self.commit(change);
         self.await_operation(&operation);
     }
 
-    /// Waits until an operation is in the midst of it: partitions are on the move, and others still wait for their turn.
+    /// Waits until some of an operation's partitions are moving and others are still queued.
     pub(crate) fn await_midst(&self, id: &str) {
         self.await_view(&format!("operation {id} is in the midst of it"), |view| {
             let operation = view.operations.iter().find(|operation| operation.id.to_string() == id);
@@ -137,7 +137,7 @@ impl Fixture {
         });
     }
 
-    /// Waits until a node takes data in from another: the number of that other.
+    /// Waits until a node is receiving a transfer, and returns the source's number.
     pub(crate) fn await_source_of(&self, n: usize) -> usize {
         let mut source = None;
         let is_there = await_until(LONG, || {
@@ -148,7 +148,7 @@ impl Fixture {
         self.number_of(source.unwrap())
     }
 
-    /// The member that carries operations on: the first by its id.
+    /// The rebalance coordinator, which is the member with the lowest id.
     pub(crate) fn conductor(&self) -> usize {
         let view = self.view().unwrap();
         let members = view.nodes.iter().filter(|node| is_member(node));
@@ -172,7 +172,7 @@ impl Fixture {
         (1..=addresses.len()).filter(is_there).collect()
     }
 
-    /// Looks at the cluster again and again, until it is as wanted.
+    /// Polls the cluster view until it matches.
     pub(crate) fn await_view(&self, what: &str, wanted: impl Fn(&ClusterView) -> bool) {
         let mut last = None;
         let come_true = await_until(LONG, || {
@@ -182,7 +182,7 @@ impl Fixture {
         assert!(come_true, "not in time: {what}; the cluster is {last:#?}");
     }
 
-    /// Looks at how the cluster has one of its nodes, until it is as wanted.
+    /// Polls a node's entry in the cluster view until it matches.
     pub(crate) fn await_node(&self, n: usize, what: &str, wanted: impl Fn(&NodeView) -> bool) {
         let name = Self::name(n);
         self.await_view(&format!("{name}: {what}"), |view| {
@@ -190,10 +190,9 @@ impl Fixture {
         });
     }
 
-    /// Waits until all members are well: each has the newest state, has compared everything, keeps no hints, and sees
-    /// every other up.
+    /// Waits until every member has the newest metadata, has caught up, has no hints and sees all peers up.
     pub(crate) fn await_calm(&self) {
-        // After all were killed, links are silent for a moment.
+        // After a full restart, the old connections are briefly unresponsive.
         self.await_view("somebody answers", |_| true);
         for n in self.members() {
             let mut last = None;
@@ -210,8 +209,8 @@ impl Fixture {
         }
     }
 
-    /// Waits until as many copies of so many keys are held by the members together as there are to be: none is missing, and
-    /// none that was given up is left.
+    /// Waits until the members hold exactly N records per key in total, so that no replica is missing and no
+    /// old copy remains.
     pub(crate) fn await_copies(&self, keys: usize) {
         let wanted = keys * usize::from(self.client.map().quorum.n());
         let members = self.members();

@@ -1,12 +1,11 @@
-//! The timeline: how long requests took, and what happened meanwhile. Printed for people; nothing is judged by it.
+//! Records request latencies and test events. They are printed, but never asserted.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// For how long after an event its requests are told apart.
+/// Requests that start this soon after an event are attributed to it.
 const AFTERMATH: Duration = Duration::from_secs(1);
 
-/// Requests and events, as they come.
 #[derive(Debug, Default)]
 pub(crate) struct Timeline(Mutex<Entries>);
 
@@ -17,18 +16,18 @@ struct Entries {
 }
 
 impl Timeline {
-    /// A request that began then has ended.
+    /// Records a request that has just ended.
     pub(crate) fn took(&self, began: Instant) {
         let entries = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
         entries.requests.push((began, began.elapsed()));
     }
 
-    /// Something is about to happen.
+    /// Records an event that is about to happen.
     pub(crate) fn happens(&self, what: String) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).events.push((Instant::now(), what));
     }
 
-    /// All requests, and those that began within a second of each event or were under way then.
+    /// Prints the overall latencies, and those of the requests in flight during the second after each event.
     #[expect(clippy::print_stderr, reason = "it is for the person who runs the test")]
     pub(crate) fn print(&self) {
         let entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);

@@ -1,12 +1,12 @@
-//! Nodes are killed and frozen while clients work.
+//! Nodes are killed and paused under load.
 
 use shared::wire::look::Liveness;
 
 use crate::fixture::{Fixture, NODES};
 use crate::load::Load;
 
-/// Killing any one of three nodes, or freezing it, leaves reads and writes working without an error: each of the three
-/// in turn is killed and comes back, then two are frozen, one until it is suspected, one until it is called down.
+/// Each of three nodes is killed and restarted in turn. Then one is paused until it is suspected, and another
+/// until it is marked down.
 #[test]
 fn one_node_after_another_is_killed_and_frozen_and_no_request_fails() {
     let mut fixture = Fixture::tuned(&[], "");
@@ -17,7 +17,7 @@ fn one_node_after_another_is_killed_and_frozen_and_no_request_fails() {
         load.await_more(400);
         load.happens(format!("node-{n} is started"));
         fixture.cluster.restart(n);
-        // Another may fail once this one knows what it missed.
+        // The next node may fail once this one has caught up.
         fixture.await_compared(n);
         fixture.await_up(n);
         load.happens(format!("node-{n} is compared"));
@@ -42,7 +42,7 @@ fn one_node_after_another_is_killed_and_frozen_and_no_request_fails() {
     }
 }
 
-/// A rolling restart, as for a new version of the program: each node is told to stop, does what is under way, and comes back.
+/// As in an upgrade, each node finishes its requests, stops and restarts.
 #[test]
 fn one_node_after_another_is_restarted_and_no_request_fails() {
     let mut fixture = Fixture::new();
@@ -65,8 +65,7 @@ fn one_node_after_another_is_restarted_and_no_request_fails() {
     }
 }
 
-/// Somebody comes who has no connection yet, while a node is dead, and while another is frozen: whichever address is tried
-/// first, nobody waits for one that does not answer.
+/// A new client must not wait for an unresponsive node, whichever address it tries first.
 #[test]
 fn a_newcomer_is_served_while_a_node_is_dead_or_frozen() {
     let mut fixture = Fixture::new();
@@ -90,7 +89,7 @@ fn a_newcomer_is_served_while_a_node_is_dead_or_frozen() {
     }
 }
 
-/// The lights go out: all nodes are killed at once under load. What was acknowledged had been synced by two of them.
+/// All nodes are killed under load. Every acknowledged write was synced on two of them.
 #[test]
 fn all_nodes_are_killed_at_once_and_everything_acknowledged_is_there() {
     let mut fixture = Fixture::new();
@@ -106,7 +105,7 @@ fn all_nodes_are_killed_at_once_and_everything_acknowledged_is_there() {
     for n in NODES {
         fixture.cluster.restart(n);
     }
-    // The client was there before, and knows nothing of the night but that its links are silent.
+    // The existing client must recover from its dead connections.
     fixture.read_back(&report.ledger);
     for n in NODES {
         fixture.await_compared(n);

@@ -1,4 +1,4 @@
-//! One of three zones goes dark as a whole.
+//! All nodes in one of three zones fail.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -12,9 +12,8 @@ use crate::shoppers::{Crowd, Shoppers};
 
 const ZONES: [&str; 3] = ["a", "b", "c"];
 
-/// Six nodes, two in each of three zones. Both of one zone are killed under load, at once: reads and writes go on without
-/// a failed request. They start again and catch up, so that then another zone may be killed, and everything is still read
-/// by two owners.
+/// Both nodes of a zone are killed under load, and no request fails. After they catch up, a second zone is
+/// killed, and two owners still serve every key.
 #[test]
 fn one_of_three_zones_is_killed_as_a_whole_and_reads_and_writes_go_on() {
     let mut fixture = Fixture::of(&["--nodes", "6", "--partitions", "64"]);
@@ -62,7 +61,7 @@ fn nodes_of(zone: usize) -> [usize; 2] {
 }
 
 impl Fixture {
-    /// Puts the six nodes into three zones, by an administrator's hand, and sees that replicas follow.
+    /// Assigns the six nodes to three zones, and asserts that each partition has a replica in each.
     fn spread_over_zones(&self) {
         for (number, zone) in ZONES.iter().enumerate() {
             let [one, other] = nodes_of(number).map(Self::name);

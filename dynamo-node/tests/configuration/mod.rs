@@ -6,7 +6,7 @@ use std::path::Path;
 use dynamo_handouts::{Page, prose};
 use dynamo_node::Config;
 
-/// A table of the file, the struct that it is read into, and where that stands.
+/// Each TOML table, its struct and the source that defines it.
 const TABLES: [(&str, &str, &str); 7] = [
     ("", "Config", include_str!("../../src/config.rs")),
     ("tls", "Tls", include_str!("../../src/config.rs")),
@@ -17,7 +17,7 @@ const TABLES: [(&str, &str, &str); 7] = [
     ("gateway", "GatewayConfig", include_str!("../../src/gateway/config.rs")),
 ];
 
-/// The least that a node can be started with.
+/// A minimal valid configuration.
 const LEAST: &str =
     "data_dir = \"/var/lib/dynamo\"\n\n[tls]\nca = \"ca.pem\"\ncert = \"node-a.pem\"\nkey = \"node-a.key\"\n";
 
@@ -43,15 +43,15 @@ const END: &str = "\
 `dynamo-node-run`(1), `dynamo-node-check`(1), `dynamo`(7), `dynamo-first-cluster`(7)
 ";
 
-/// A key of the file.
+/// A configuration key.
 struct Knob {
     name: String,
     kind: String,
-    /// Paragraphs.
+    /// The paragraphs of its doc comment.
     about: Vec<String>,
 }
 
-/// The page.
+/// Builds the man page.
 pub(crate) fn page() -> Page {
     let defaults = defaults();
     let mut text = BEGIN.to_owned();
@@ -77,10 +77,10 @@ pub(crate) fn page() -> Page {
     prose::page("dynamo-node.toml", "5", &text)
 }
 
-/// One of three machines.
+/// An example for one node of a three-host cluster.
 pub(crate) const OF_A_CLUSTER: &str = "listen = \"0.0.0.0:7400\"\nadvertise = \"192.0.2.1:7400\"\nseeds = [\"192.0.2.2:7400\", \"192.0.2.3:7400\"]\nzone = \"rack-1\"\ndata_dir = \"/var/lib/dynamo\"\n\n[tls]\nca = \"ca.pem\"\ncert = \"node-a.pem\"\nkey = \"node-a.key\"\n";
 
-/// What the least file gives, key by key.
+/// The effective settings of the minimal configuration.
 fn defaults() -> toml::Table {
     let config = Config::parse(LEAST, Path::new("node.toml")).expect("it is the least");
     toml::Table::try_from(&config).expect("what is read can be written")
@@ -110,7 +110,7 @@ fn entry(table: &str, knob: &Knob, defaults: &toml::Table) -> String {
     format!("`{}` ({})\n: {first} {why}\n\n", knob.name, knob.kind)
 }
 
-/// Whether a docstring's `Default 1,000: why` is about this number: in digits, or in MiB or GiB.
+/// Whether a paragraph such as `Default 1,000: why` states this number, in digits, MiB or GiB.
 fn says_default(paragraph: &str, number: i64) -> bool {
     let Some(said) = paragraph.strip_prefix("Default ") else { return false };
     let digits: String =
@@ -124,7 +124,7 @@ fn says_default(paragraph: &str, number: i64) -> bool {
     digits.parse::<i64>().is_ok_and(|said| said * unit == number)
 }
 
-/// `Default 250: four times a second` without what the page says itself.
+/// Reduces `Default 250: four times a second` to its reason, since the page prints the default itself.
 fn without_number(paragraph: &str) -> String {
     let Some(said) = paragraph.strip_prefix("Default") else { return paragraph.to_owned() };
     match said.split_once(": ") {
@@ -139,7 +139,7 @@ fn without_number(paragraph: &str) -> String {
     }
 }
 
-/// The docstring of a struct, and its fields, out of its source.
+/// Parses a struct's doc comment and fields from its source.
 fn knobs(source: &str, name: &str) -> (Vec<String>, Vec<Knob>) {
     let opening = format!("pub struct {name} {{");
     let lines: Vec<&str> = source.lines().map(str::trim).collect();
@@ -179,7 +179,7 @@ fn paragraphs(docs: &[&str]) -> Vec<String> {
         .collect()
 }
 
-/// A type as TOML calls it, with its unit.
+/// The TOML type of a field, with its unit.
 fn in_words(field: &str, kind: &str) -> String {
     let kind = kind.trim_start_matches("Option<").trim_end_matches('>');
     let unit = match field {

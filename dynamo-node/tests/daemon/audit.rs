@@ -1,5 +1,4 @@
-//! The audit of real nodes: what an administrator changed stands on the disk when the answer comes, who was refused is noted
-//! once and counted, and who may read it.
+//! The audit log of real nodes: durability before the response, coalesced rejections and access control.
 
 use dynamo_transport::{Endpoint, LinkError, Settings, Subject};
 use serde_json::Value;
@@ -14,7 +13,7 @@ use crate::fixture::{Caller, Fixture, credentials, long, name, over};
 
 type Entry = AuditEntry<Value>;
 
-/// The audit of a node as it lies on the disk. The chain holds, or the test fails.
+/// Reads a node's audit log from disk, and verifies its hash chain.
 fn on_disk(fixture: &Fixture, n: u8) -> Vec<Entry> {
     let text = std::fs::read_to_string(fixture.folder(n).join("data/audit.jsonl")).unwrap();
     let mut chain = Chain::default();

@@ -1,5 +1,5 @@
-//! What comes from outside and is wrong: requests, bytes, configurations, directories, addresses. Each is answered in
-//! words, and none stops a node that runs.
+//! Invalid requests, bytes, configurations, directories and addresses. Each gets a clear error, and none
+//! stops a running node.
 
 use std::os::unix::fs::PermissionsExt;
 use std::process::Output;
@@ -113,7 +113,7 @@ async fn requests_out_of_range_and_contexts_of_others_are_refused() {
     assert_eq!(key("key").as_bytes(), b"key");
 }
 
-/// Exit code and the three lines.
+/// Returns the exit code and the error, cause and hint lines.
 fn refused(output: &Output) -> (i32, [String; 3]) {
     let words = String::from_utf8(output.stderr.clone()).unwrap();
     let lines: Vec<String> = words.lines().map(str::to_owned).collect();

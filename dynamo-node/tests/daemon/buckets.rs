@@ -1,4 +1,4 @@
-//! Buckets of real nodes: made while the cluster runs, written to with a time to live, and deleted while a member is away.
+//! Buckets on real nodes: creation at run time, TTLs, and deletion while a member is down.
 
 use dynamo_transport::Subject;
 use shared::error::Failure;
@@ -29,7 +29,7 @@ async fn make(fixture: &Fixture, bucket: &str, patch: BucketPatch) -> BucketId {
     }
 }
 
-/// Waits until every one of these nodes goes by the version that this one has.
+/// Waits until all these nodes have the first one's metadata version.
 async fn until_all_know(fixture: &Fixture, nodes: &[u8]) {
     let version = fixture.observer(nodes[0]).await.whoami().await.state_version;
     for &n in nodes {
@@ -84,7 +84,7 @@ async fn a_deleted_bucket_goes_from_every_disk_and_no_member_that_was_away_bring
     until_all_know(&fixture, &[2, 1]).await;
     assert_eq!(client.get(sessions, "key-3").await, Err(Failure::UnknownBucket));
     let left = |status: &NodeStatus| status.store.records == KEYS && status.store.hints == 0;
-    // The store has let a record go a moment before the node counts it.
+    // The store drops a record shortly before the node counts it.
     let gone = |status: &NodeStatus| left(status) && status.counters.dropped_records >= KEYS;
     for n in 1..=2 {
         fixture.observer(n).await.await_status("what was in it is gone, and counted", gone).await;
@@ -99,7 +99,7 @@ async fn a_deleted_bucket_goes_from_every_disk_and_no_member_that_was_away_bring
         let status = fixture.observer(n).await.status().await;
         assert!(left(&status), "node {n}: {:?}", status.store);
     }
-    // Nor does its name.
+    // Reusing the name does not bring the data back either.
     let again = make(&fixture, "sessions", BucketPatch::default()).await;
     assert_ne!(again, sessions);
     until_all_know(&fixture, &[1, 2, 3]).await;
@@ -111,7 +111,7 @@ async fn a_deleted_bucket_goes_from_every_disk_and_no_member_that_was_away_bring
     }
 }
 
-/// The keys of a bucket, page after page of so many rows.
+/// Lists a bucket's keys in pages of `limit` rows.
 async fn listed(client: &Caller, bucket: BucketId, limit: u32) -> Vec<String> {
     let mut listed = Vec::new();
     for partition in (0..16).map(PartitionId) {

@@ -1,4 +1,4 @@
-//! Three daemons over real QUIC: a cluster is founded, keeps what it is told, and misses nobody.
+//! Three daemons over real QUIC: bootstrap, replication, hinted handoff and restarts.
 
 use shared::error::Failure;
 use shared::quorum::Quorum;
@@ -104,7 +104,7 @@ async fn a_node_that_stops_finishes_what_is_under_way_and_takes_on_no_more() {
     let bucket = client.bucket().await;
     drop(others);
 
-    // No second replica is there to confirm it: it stays under way until its client's patience is over.
+    // No second replica can acknowledge the put, so it stays in flight until it times out.
     let mut lonely = request(Verb::Put(put(bucket, "key", Some("value"), None)));
     lonely.timeout_ms = 2_000;
     let (under_way, stopped, late) = tokio::join!(
@@ -153,7 +153,7 @@ async fn a_cluster_that_was_wholly_down_comes_back_by_itself() {
         })
         .await;
     let client = fixture.client(2).await;
-    // The others may still be comparing: their answers count a moment later.
+    // The other nodes' responses do not count until they have caught up.
     let value = loop {
         match client.get(bucket, "kept").await {
             Ok(got) => break got.siblings,

@@ -1,5 +1,4 @@
-//! `dynamo-node dev` as people use it: it comes up, serves, survives what is done to its nodes, stops, and comes back
-//! with its data. Real programs, a temporary home.
+//! End-to-end tests of `dynamo-node dev`, with real programs in a temporary home directory.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read};
@@ -15,7 +14,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use shared::id::{Name, NodeId};
 use shared::key::{Key, Value};
 
-/// Somebody who uses data.
+/// A blocking client and observer.
 struct User {
     runtime: tokio::runtime::Runtime,
     client: Client,
@@ -52,7 +51,7 @@ impl User {
         values.map(|value| String::from_utf8(value.as_bytes().to_vec()).unwrap()).collect()
     }
 
-    /// Whether a node, counted from 1, answers and has compared everything that it holds.
+    /// Whether a node, counted from 1, responds and has caught up.
     fn is_compared(&self, cluster: &Cluster, n: usize) -> bool {
         let status = self.runtime.block_on(self.observer.status(cluster.addresses()[n - 1]));
         status.is_ok_and(|status| {
@@ -61,10 +60,10 @@ impl User {
     }
 }
 
-/// A `dynamo-node dev --join` that runs.
+/// A running `dynamo-node dev --join`.
 struct Added {
     dev: Child,
-    /// What it says; the `ready` line was taken out.
+    /// Its standard output after the `ready` line.
     said: BufReader<ChildStdout>,
     profile: String,
     node: String,
@@ -88,7 +87,7 @@ impl Added {
         Self { dev, said, profile, node, address }
     }
 
-    /// Ctrl-C; what it had said after the `ready` line.
+    /// Sends SIGINT, and returns the output after the `ready` line.
     fn stop(mut self) -> String {
         send(i32::try_from(self.dev.id()).unwrap(), Signal::INT);
         let mut rest = String::new();
@@ -118,7 +117,7 @@ fn mode(path: &Path) -> u32 {
     fs::metadata(path).unwrap().mode() & 0o777
 }
 
-/// The whole story of an afternoon with a cluster: one test, as each chapter needs the one before.
+/// Covers the whole life cycle in one test, since each step needs the previous one.
 #[test]
 fn a_cluster_serves_through_a_crash_stops_and_comes_back_with_its_data() {
     let lab = Lab::on_disk();
@@ -333,12 +332,12 @@ fn nodes_are_added_beside_a_running_cluster_stopped_alone_and_taken_up_again() {
     let again = Added::start(&lab, &[]);
     assert_eq!((again.node.as_str(), again.address, again.id(&user)), ("node-3", address, id));
 
-    // One whose node dies says so.
+    // `dev --join` fails when its node dies.
     send(cluster.pid(4), Signal::KILL);
     let Added { mut dev, .. } = four;
     assert_eq!(dev.wait().unwrap().code(), Some(1));
 
-    // Those that were added are none of its business.
+    // Stopping `dev` leaves the added nodes running.
     let pids = [3, 5].map(|n| cluster.pid(n));
     send(cluster.dev_pid(), Signal::TERM);
     assert!(await_until(PATIENCE, || [1, 2].iter().all(|n| !cluster.node(*n).join("pid").exists())));
@@ -350,7 +349,7 @@ fn nodes_are_added_beside_a_running_cluster_stopped_alone_and_taken_up_again() {
     let refused = lab.run("dynamo-node", &["dev", "--join"]).expect_code(1);
     assert!(refused.stderr.contains("is not running"), "{}", refused.stderr);
 
-    // Everybody whose folder is there, whether let in or not.
+    // `dev` starts every node that has a directory, whether or not it has joined.
     fs::remove_dir_all(lab.state_home().join("dynamo/dev/node-5")).unwrap();
     let cluster = lab.dev(&[]);
     assert_eq!(cluster.addresses().len(), 4);

@@ -1,7 +1,7 @@
-//! The fixture of the daemon's tests: a cluster's authority, nodes under a temporary folder, and callers without manners.
+//! The fixture of the daemon's tests: a CA, nodes in a temporary directory, and raw protocol clients.
 //!
-//! Nodes run inside the test, over real QUIC on a loopback address that no other test uses; where it is about exit
-//! codes and kill -9, the real program runs.
+//! Nodes run in the test process, over real QUIC on a loopback address that no other test uses. Tests of exit
+//! codes and kill -9 run the real program.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
@@ -32,7 +32,7 @@ use shared::wire::{self, Plane};
 use tempfile::TempDir;
 use tokio::time::Instant;
 
-/// How long a condition may take to come true. Far longer than it should: it is no measurement.
+/// The timeout of all waits. It is generous, since these tests do not measure speed.
 pub(crate) const PATIENCE: Duration = Duration::from_mins(1);
 
 const DAY_S: u64 = 24 * 60 * 60;
@@ -46,12 +46,12 @@ pub(crate) fn now_s() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs()
 }
 
-/// From a year ago for two years.
+/// A validity period from a year ago until a year from now.
 pub(crate) fn long() -> Window {
     Window { not_before: now_s() - 365 * DAY_S, not_after: now_s() + 365 * DAY_S }
 }
 
-/// A year that is over.
+/// A validity period that has ended.
 pub(crate) fn over() -> Window {
     Window { not_before: now_s() - 400 * DAY_S, not_after: now_s() - 35 * DAY_S }
 }
@@ -64,7 +64,7 @@ pub(crate) fn authority() -> Authority {
     Authority::create(CLUSTER, long()).unwrap()
 }
 
-/// A cluster's home.
+/// A test cluster's directory, IP address and CA.
 pub(crate) struct Fixture {
     home: TempDir,
     ip: Ipv4Addr,
@@ -81,12 +81,11 @@ impl Fixture {
         SocketAddr::new(IpAddr::V4(self.ip), 7000 + u16::from(n))
     }
 
-    /// The folder of node `n`.
     pub(crate) fn folder(&self, n: u8) -> PathBuf {
         self.home.path().join(format!("node-{n}"))
     }
 
-    /// The configuration file of node `n`, written with its certificate files beside it.
+    /// Writes the configuration and certificate files of node `n`, and returns the configuration's path.
     pub(crate) fn config_file(&self, n: u8) -> PathBuf {
         let folder = self.folder(n);
         self.write_certificate(n);
@@ -104,29 +103,29 @@ impl Fixture {
         file
     }
 
-    /// From now on the configuration of node `n` has these lines too, instead of those that its last ones were.
+    /// Sets the extra top-level configuration lines of node `n`, replacing any earlier ones.
     pub(crate) fn configure(&self, n: u8, lines: &str) {
         std::fs::create_dir_all(self.folder(n)).unwrap();
         std::fs::write(self.folder(n).join("more.toml"), lines).unwrap();
     }
 
-    /// The same for its store.
+    /// Sets the extra lines of its `[store]` table.
     pub(crate) fn configure_store(&self, n: u8, lines: &str) {
         std::fs::create_dir_all(self.folder(n)).unwrap();
         std::fs::write(self.folder(n).join("store.toml"), lines).unwrap();
     }
 
-    /// What node `n` has logged, where the real program ran it.
+    /// The log of node `n`, if it ran as a process.
     pub(crate) fn log(&self, n: u8) -> String {
         std::fs::read_to_string(self.folder(n).join("log")).unwrap_or_default()
     }
 
-    /// Waits until node `n`, which the real program runs, has logged a line with all of these words.
+    /// Waits until the process of node `n` has logged a line with all these substrings.
     pub(crate) async fn await_log(&self, n: u8, words: &[&str]) {
         self.await_log_times(n, words, 1).await;
     }
 
-    /// The same, for so many such lines.
+    /// Like [`Self::await_log`], for `times` matching lines.
     pub(crate) async fn await_log_times(&self, n: u8, words: &[&str], times: usize) {
         let deadline = Instant::now() + PATIENCE;
         let has_all = |line: &&str| words.iter().all(|word| line.contains(word));
@@ -136,7 +135,7 @@ impl Fixture {
         }
     }
 
-    /// A new certificate for node `n`, in place of the one that it has.
+    /// Issues and installs a new certificate for node `n`.
     pub(crate) fn write_certificate(&self, n: u8) -> Issued {
         let folder = self.folder(n);
         let issued = self.authority.issue(&node_subject(n), long()).unwrap();
@@ -145,12 +144,12 @@ impl Fixture {
         issued
     }
 
-    /// The configuration of node `n`.
     pub(crate) fn config(&self, n: u8) -> Config {
         Config::read(&self.config_file(n)).unwrap()
     }
 
-    /// Starts node `n` inside the test. An earlier life of it may still be letting go of its port and folder.
+    /// Starts node `n` in the test process. Retries while a previous instance releases its port and
+    /// directory.
     pub(crate) async fn start(&self, n: u8) -> Daemon {
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -173,14 +172,14 @@ impl Fixture {
         self.program(arguments).output().unwrap()
     }
 
-    /// The real program, running node `n`. What it logs goes to a file in the node's folder.
+    /// Starts node `n` as a process that logs to a file in its directory.
     pub(crate) fn spawn(&self, n: u8) -> Process {
         std::fs::create_dir_all(self.folder(n)).unwrap();
         let log = std::fs::File::options().create(true).append(true).open(self.folder(n).join("log"));
         self.spawn_logging_to(n, log.unwrap())
     }
 
-    /// The same with another place for what it logs.
+    /// Like [`Self::spawn`], with another destination for the log.
     pub(crate) fn spawn_logging_to(&self, n: u8, log: impl Into<Stdio>) -> Process {
         let config = self.config_file(n);
         let mut program = self.program(&["run", "--config", config.to_str().unwrap()]);
@@ -194,7 +193,7 @@ impl Fixture {
         program
     }
 
-    /// Credentials of the cluster.
+    /// Issues credentials from the cluster's CA.
     pub(crate) fn credentials(&self, subject: &Subject, window: Window) -> Credentials {
         credentials(&self.authority, &self.authority, subject, window)
     }
@@ -204,7 +203,7 @@ impl Fixture {
         Endpoint::dialer(&self.credentials(subject, long()), Settings::default()).unwrap()
     }
 
-    /// A caller at node `n`, on that plane, as soon as the node is there.
+    /// Connects to a plane of node `n`, retrying until it is up.
     pub(crate) async fn caller(&self, n: u8, subject: &Subject, plane: Plane) -> Caller {
         let endpoint = self.dialler(subject);
         let deadline = Instant::now() + PATIENCE;
@@ -222,12 +221,12 @@ impl Fixture {
         self.caller(n, &Subject::Client(name("carl")), Plane::Client).await
     }
 
-    /// An onlooker at node `n`.
+    /// An operator's status connection to node `n`.
     pub(crate) async fn observer(&self, n: u8) -> Caller {
         self.caller(n, &Subject::Operator(name("olga")), Plane::Look).await
     }
 
-    /// Makes a cluster out of waiting nodes by asking the first of them.
+    /// Bootstraps a cluster of waiting nodes through the first of them.
     pub(crate) async fn found(&self, nodes: &[u8], quorum: Quorum) -> AdminResult {
         let mut members = Vec::new();
         for &n in nodes {
@@ -243,7 +242,7 @@ impl Fixture {
         daemon
     }
 
-    /// Asks one node to found a cluster of nodes that may or may not be there.
+    /// Asks one node to bootstrap a cluster, whether or not its members are running.
     pub(crate) async fn found_with(&self, founder: u8, members: &[Whoami], quorum: Quorum) -> AdminResult {
         let member = |who: &Whoami| InitMember {
             node: who.node,
@@ -267,14 +266,15 @@ impl Fixture {
     }
 }
 
-/// Credentials that this authority signed, for somebody who believes that one.
+/// Credentials issued by `signed_by` that also trust the CA `believes`.
 pub(crate) fn credentials(
     signed_by: &Authority,
     believes: &Authority,
     subject: &Subject,
     window: Window,
 ) -> Credentials {
-    // Whoever is a stranger would not be told by its own credentials: they are checked at a time when they are good.
+    // Validate them at a time within their window, so that expired credentials load and only the server
+    // rejects them.
     let clock = Clock::new(move || u64::midpoint(window.not_before, window.not_after));
     let issued = signed_by.issue(subject, window).unwrap();
     let both = format!("{}{}", signed_by.certificate_pem(), believes.certificate_pem());
@@ -296,7 +296,7 @@ pub(crate) async fn pause() {
 pub(crate) struct Process(pub(crate) Child);
 
 impl Process {
-    /// As if the machine had lost it.
+    /// Sends SIGKILL and waits for the process to exit.
     pub(crate) fn kill_9(&mut self) {
         self.0.kill().unwrap();
         self.0.wait().unwrap();
@@ -307,7 +307,7 @@ impl Process {
         rustix::process::kill_process(pid, signal).unwrap();
     }
 
-    /// Its exit code, once it has ended.
+    /// Waits for the process to exit, and returns its code.
     pub(crate) async fn code(&mut self) -> Option<i32> {
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -328,7 +328,7 @@ impl Drop for Process {
     }
 }
 
-/// A connection, with the words of its plane.
+/// A raw connection with helpers for typed requests.
 pub(crate) struct Caller {
     pub(crate) connection: Connection,
 }
@@ -360,7 +360,7 @@ impl Caller {
         }
     }
 
-    /// Looks again and again, until the status is as wanted.
+    /// Polls the status until it matches.
     pub(crate) async fn await_status(&self, what: &str, wanted: impl Fn(&NodeStatus) -> bool) -> NodeStatus {
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -390,7 +390,7 @@ impl Caller {
         self.ask::<_, Response>(&request(verb)).await.result
     }
 
-    /// The id of the bucket that every cluster has.
+    /// The id of the default bucket.
     pub(crate) async fn bucket(&self) -> BucketId {
         match self.request(Verb::Map { known_version: 0 }).await {
             Ok(Answer::Map(Some(map))) => map.bucket_named(&name("default")).unwrap().0,
@@ -418,7 +418,7 @@ impl Caller {
         }
     }
 
-    /// The one value of a key; `None`: it was never written, or is deleted.
+    /// The single value of a key, or `None` if it is absent or deleted.
     pub(crate) async fn value(&self, bucket: BucketId, key: &str) -> Option<String> {
         let got = self.get(bucket, key).await.unwrap();
         assert!(got.siblings.len() <= 1, "{got:?}");
@@ -427,7 +427,7 @@ impl Caller {
     }
 }
 
-/// A request of its own id.
+/// A request with a unique id.
 pub(crate) fn request(verb: Verb) -> Request {
     static REQUESTS: AtomicU64 = AtomicU64::new(0);
     let id = u128::from(std::process::id()) << 64 | u128::from(REQUESTS.fetch_add(1, Relaxed));

@@ -1,4 +1,4 @@
-//! Who is refused, in which words, and that it is counted.
+//! Authentication and authorisation: which callers are rejected, with which errors and counters.
 
 use dynamo_core::message::{Body, Envelope};
 use dynamo_transport::{Authority, Credentials, Endpoint, LinkError, Settings, Subject};

@@ -1,4 +1,4 @@
-//! Whoever keeps a node's log may be full, gone or asleep, and the node serves all the same, and stops when it is told to.
+//! A node keeps serving and stops cleanly when its log destination is full, closed or blocked.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader, ErrorKind, PipeWriter, Read, Write};
@@ -10,7 +10,7 @@ use shared::quorum::Quorum;
 
 use crate::fixture::{Fixture, Process};
 
-/// The node serves, takes new certificates, which it logs, serves on, and stops.
+/// Asserts that the node serves before and after a certificate reload, which it logs, and then stops cleanly.
 async fn lives_and_stops(fixture: &Fixture, mut node: Process) {
     fixture.found(&[1], Quorum::new(1, 1, 1).unwrap()).await.unwrap();
     let client = fixture.client(1).await;
@@ -54,7 +54,7 @@ async fn a_reader_of_the_log_that_stands_still_does_not_hold_up_a_node() {
     let filled = fill(&mut writer);
     let node = fixture.spawn_logging_to(1, writer);
     lives_and_stops(&fixture, node).await;
-    // What it could not write in time is gone with it.
+    // Lines that could not be written before the exit are dropped.
     let mut read = Vec::new();
     reader.read_to_end(&mut read).unwrap();
     assert_eq!(read.len(), filled);
@@ -75,7 +75,7 @@ async fn what_was_said_while_a_reader_slept_reaches_it_when_it_wakes() {
     node.kill_9();
 }
 
-/// Until not a byte more fits; how many there are in it then.
+/// Fills a pipe, and returns the number of bytes written.
 fn fill(pipe: &mut PipeWriter) -> usize {
     let flags = fcntl_getfl(&*pipe).unwrap();
     fcntl_setfl(&*pipe, flags | OFlags::NONBLOCK).unwrap();
@@ -101,7 +101,7 @@ fn a_development_cluster_outlives_whoever_reads_what_it_says() {
         Command::spawn(dev.stdin(Stdio::null()).stdout(full()).stderr(full())).unwrap();
     let is_up = || lab.ctl(&["status"]).code == 0;
     assert!(dynamo_testkit::await_until(dynamo_testkit::patience::PATIENCE, is_up), "it is up");
-    // The node is killed, which `dev` has something to say of, and goes on.
+    // Killing the node makes `dev` print a message, and it must survive the failed write.
     let pid = std::fs::read_to_string(lab.state_home().join("dynamo/dev/node-1/pid")).unwrap();
     let pid = rustix::process::Pid::from_raw(pid.trim().parse().unwrap()).unwrap();
     rustix::process::kill_process(pid, Signal::KILL).unwrap();

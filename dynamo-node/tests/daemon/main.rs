@@ -1,4 +1,5 @@
-//! The daemon, in this process and as a program. One test program, so that it is linked once and its tests wait side by side.
+//! Tests the daemon in-process and as a program. They form one binary, so that it links once and their waits
+//! overlap.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "a panic in a test is a finding")]
 

@@ -1,4 +1,4 @@
-//! What memory a node takes from its system.
+//! A node's memory settings.
 
 use crate::fixture::Fixture;
 

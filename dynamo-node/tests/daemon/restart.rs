@@ -1,4 +1,4 @@
-//! kill -9 under load, and what is there afterwards: everything that was acknowledged. And what a node does whose system gives it no files.
+//! Durability across kill -9, graceful shutdown, and running out of file descriptors.
 
 use std::sync::Arc;
 
@@ -30,7 +30,7 @@ async fn nothing_acknowledged_is_gone_after_kill_9() {
                     let key = format!("round-{round}-writer-{writer}-{n}");
                     let put = crate::fixture::put(bucket, &key, Some(&key), None);
                     let put = request(Verb::Put(put));
-                    // The node is gone: whether this one was written is unknown, and nobody was told that it was.
+                    // The node was killed, so this write is unacknowledged and its outcome unknown.
                     let Ok(response) = client.try_ask::<_, Response>(&put).await else {
                         return;
                     };
@@ -43,7 +43,7 @@ async fn nothing_acknowledged_is_gone_after_kill_9() {
             crate::fixture::pause().await;
         }
         process.kill_9();
-        // A link takes its time to notice that the other end is gone; the writers need not wait for it.
+        // Do not wait for the writers' connections to time out.
         writers.abort_all();
         while let Some(ended) = writers.join_next().await {
             assert!(!ended.is_err_and(|error| error.is_panic()), "a write failed");
@@ -113,11 +113,11 @@ async fn a_node_ends_when_it_is_told_to_though_its_disk_does_not_answer() {
         crate::fixture::pause().await;
     }
     node.kill_9();
-    // Whoever opens a pipe waits until somebody opens its other end: here nobody does.
+    // Opening a FIFO blocks forever if its other end is never opened.
     std::fs::remove_file(&file).unwrap();
     assert!(std::process::Command::new("mkfifo").arg(&file).status().unwrap().success());
     let mut node = fixture.spawn(1);
-    // It hears signals from before it opens its store, and has its address then.
+    // The node installs its signal handlers and binds its address before it opens the store.
     while std::net::UdpSocket::bind(fixture.address(1)).is_ok() {
         crate::fixture::pause().await;
     }

@@ -1,4 +1,4 @@
-//! Seeds: a node that no cluster knows makes itself known at them, and a member that has lost all the others finds one.
+//! Discovery through seeds, by new nodes and by members whose peers have all moved.
 
 use shared::id::NodeId;
 use shared::quorum::Quorum;
@@ -14,7 +14,7 @@ fn seeds(stages: &[(&Fixture, u8)]) -> String {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_waiting_node_is_linked_to_its_seeds_as_soon_as_they_are_there() {
     let fixture = Fixture::new();
-    // Its own address among them, as where all nodes have one list.
+    // The list includes the node itself, as when all nodes share one.
     fixture.configure(2, &seeds(&[(&fixture, 1), (&fixture, 2), (&fixture, 3)]));
     let _two = fixture.spawn(2);
     fixture.await_log(2, &["seed unreachable", &fixture.address(1).to_string()]).await;
@@ -24,7 +24,7 @@ async fn a_waiting_node_is_linked_to_its_seeds_as_soon_as_they_are_there() {
     let _three = fixture.start(3).await;
     fixture.await_log(2, &["peer connected", &NodeId(3).to_string()]).await;
 
-    // A seed that has gone away and come back is found again.
+    // The node reconnects to a restarted seed.
     drop(one);
     fixture.await_log(2, &["peer connection lost", &NodeId(1).to_string()]).await;
     let _one = fixture.start(1).await;

@@ -1,4 +1,4 @@
-//! Telemetry of real nodes: samples for each second, gaps where a node did not run, and who may look.
+//! Telemetry of real nodes: per-second samples, gaps during pauses, and access control.
 
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ async fn ask(observer: &Caller, since: Since) -> Page {
     }
 }
 
-/// Somebody who follows a node, from its first second on.
+/// Collects a node's samples, starting from the oldest.
 struct Follower {
     observer: Caller,
     since: Since,
@@ -34,7 +34,7 @@ impl Follower {
         Self { observer, since: EVERYTHING, samples: Vec::new() }
     }
 
-    /// Follows until what was seen is as wanted.
+    /// Polls until the collected samples match.
     async fn until(&mut self, what: &str, wanted: impl Fn(&[Sample]) -> bool) {
         let deadline = Instant::now() + PATIENCE;
         while !wanted(&self.samples) {

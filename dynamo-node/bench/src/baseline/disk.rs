@@ -1,4 +1,5 @@
-//! Disk: a thread that takes whatever puts wait, reads what each replaces, writes all of them as one batch, and syncs once.
+//! The baseline's disk thread. It takes the queued puts, reads the rows they replace, writes one batch and
+//! syncs once.
 
 use std::path::Path;
 use std::sync::mpsc::{Receiver, Sender, channel};
@@ -10,13 +11,13 @@ use fjall::{CompressionType, Database, Keyspace, KeyspaceCreateOptions, PersistM
 use super::parts;
 use crate::Problem;
 
-/// Most puts in a batch: as many as in one of the store's.
+/// The same batch limit as the store's.
 const BATCH_MAX: usize = 1024;
 
-/// As many as the store's engine has. With two, one of them spins for as long as the other merges.
+/// The same as in the store's engine. With only two workers, one spins while the other compacts.
 const WORKERS: usize = 4;
 
-/// A put, and what is to be done once it is synced.
+/// A put, and the completion to report once it is synced.
 pub(super) struct Put<D> {
     pub(super) payload: Bytes,
     pub(super) done: D,
@@ -40,7 +41,7 @@ pub(super) fn start<D: Send + 'static>(
     let (sender, puts) = channel();
     let rows = keyspace.clone();
     std::thread::Builder::new().name("disk".into()).spawn(move || {
-        // Without its disk a node answers no more puts, and the load says so.
+        // After a disk failure the node stops answering puts, which the load generator reports.
         let _ = work(&database, &rows, &puts, done);
     })?;
     Ok((keyspace, sender))
@@ -57,7 +58,7 @@ fn work<D>(
         let mut writes = database.batch().durability(Some(PersistMode::SyncData));
         for put in &batch {
             let Some((_, key, value)) = parts(&put.payload) else { continue };
-            // No store may replace what it has not looked at.
+            // A real store must read a row before it replaces it.
             std::hint::black_box(rows.get(key)?);
             writes.insert(rows, key, value);
         }

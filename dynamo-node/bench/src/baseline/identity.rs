@@ -1,4 +1,4 @@
-//! Identity: one certificate, which all nodes of the baseline and its clients show each other. It is what they trust, too.
+//! The self-signed certificate that all baseline nodes and clients present and trust.
 
 use std::fs;
 use std::path::Path;
@@ -17,11 +17,11 @@ use crate::Problem;
 /// The name in the certificate.
 pub(crate) const NAME: &str = "baseline";
 
-/// What a stream and a connection may have under way: as much as the store allows.
+/// The same flow control windows as the store's.
 const STREAM_WINDOW_BYTES: u32 = 8 * 1024 * 1024;
 const CONNECTION_WINDOW_BYTES: u32 = 32 * 1024 * 1024;
 
-/// Makes a certificate and its key, as files of a directory.
+/// Generates a certificate and key in `directory`.
 pub(crate) fn write(directory: &Path) -> Result<(), Problem> {
     fs::create_dir_all(directory)?;
     let made = rcgen::generate_simple_self_signed([NAME.to_owned()])?;
@@ -30,7 +30,7 @@ pub(crate) fn write(directory: &Path) -> Result<(), Problem> {
     Ok(())
 }
 
-/// What a node accepts with, and what anybody dials with.
+/// Loads the server and client configurations.
 pub(crate) fn read(directory: &Path) -> Result<(quinn::ServerConfig, quinn::ClientConfig), Problem> {
     let certificate = CertificateDer::from(fs::read(directory.join("cert.der"))?);
     let key = PrivateKeyDer::from(PrivatePkcs8KeyDer::from(fs::read(directory.join("key.der"))?));

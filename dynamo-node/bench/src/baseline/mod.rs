@@ -1,13 +1,14 @@
 //! The baseline: three nodes that do only the network and disk work of the store.
 //!
-//! All three read and write a put, in batches that are synced once, and two acknowledge it. A get reads two replicas, as the store
-//! does under load. Messages are coalesced over QUIC with mutual TLS. There are no vector clocks, membership or repair.
+//! All three read and write each put with group commit, and two acknowledge it. A get reads two replicas, as
+//! the store does under load. Messages are coalesced over QUIC with mutual TLS. There are no vector clocks,
+//! membership or repair.
 //!
 //! | module | purpose |
 //! |---|---|
-//! | `identity` | the one certificate that all of them, and the load, show each other |
-//! | `outbox` | a stream on which frames that wait are written together |
-//! | `node` | who is asked, who has answered |
+//! | `identity` | the certificate shared by nodes and clients |
+//! | `outbox` | coalesces queued frames onto a stream |
+//! | `node` | coordinates requests and counts responses |
 //! | `disk` | a thread that reads, writes and syncs |
 
 mod disk;
@@ -29,22 +30,22 @@ use crate::options::BaselineNode;
 pub(crate) const CLIENT: u8 = b'C';
 const NODE: u8 = b'N';
 
-/// The first byte of a payload: what is wanted.
+/// The opcode, which is the first byte of a payload.
 pub(crate) const PUT: u8 = b'P';
 pub(crate) const GET: u8 = b'G';
 
-/// An endpoint that takes datagrams as long as the store's.
+/// Binds an endpoint with the store's maximum datagram size.
 pub(crate) fn endpoint(address: SocketAddr, server: Option<ServerConfig>) -> std::io::Result<Endpoint> {
     let config = taking_long_datagrams(EndpointConfig::default());
     Endpoint::new(config, server, UdpSocket::bind(address)?, Arc::new(TokioRuntime))
 }
 
-/// Runs one node until its standard input is closed, which whoever started it does at the latest when it ends.
+/// Runs one node until its standard input closes, so that it cannot outlive its parent.
 pub(crate) fn run(options: &BaselineNode) -> Result<(), Problem> {
-    // As a node of the store does.
+    // Matches `dynamo-node`.
     #[cfg(target_os = "linux")]
     rustix::thread::disable_transparent_huge_pages(true)?;
-    // One thread for the network and one for the disk: with more of them messages would only change hands more often.
+    // One thread for the network and one for the disk. More would only add handoffs between threads.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
         let (ending, ended) = tokio::sync::oneshot::channel::<()>();
@@ -59,13 +60,13 @@ pub(crate) fn run(options: &BaselineNode) -> Result<(), Problem> {
     })
 }
 
-/// A payload: what is wanted, the key behind its length, the value.
+/// Encodes an opcode, a length-prefixed key and a value.
 pub(crate) fn payload(wanted: u8, key: &[u8], value: &[u8]) -> bytes::Bytes {
     let length = u8::try_from(key.len()).unwrap_or(u8::MAX);
     [&[wanted, length], key, value].concat().into()
 }
 
-/// What [`payload`] was made of.
+/// The inverse of [`payload`].
 fn parts(payload: &[u8]) -> Option<(u8, &[u8], &[u8])> {
     let (&[wanted, length], rest) = payload.split_first_chunk::<2>()?;
     let (key, value) = rest.split_at_checked(usize::from(length))?;

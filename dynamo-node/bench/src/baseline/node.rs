@@ -1,4 +1,5 @@
-//! Node: asks the other two, and answers when two of three have done their part.
+//! A baseline node. It replicates requests to its peers, and responds once two of the three nodes have
+//! finished.
 
 use std::collections::HashMap;
 use std::net::SocketAddr;
@@ -16,7 +17,7 @@ use super::{CLIENT, GET, NODE, identity, parts};
 use crate::Problem;
 use crate::options::BaselineNode;
 
-/// How many of the three have to have done their part before the client is answered, and how many there are.
+/// The number of replicas that must finish before the client gets a response.
 const QUORUM: u8 = 2;
 const REPLICAS: u8 = 3;
 
@@ -27,7 +28,7 @@ struct Node {
     disk: Sender<Put<Done>>,
 }
 
-/// Requests of clients that await a replica.
+/// Client requests that are waiting for replicas.
 #[derive(Default)]
 struct UnderWay(Mutex<Requests>);
 
@@ -45,15 +46,15 @@ struct Request {
     asked: u8,
 }
 
-/// Whom to tell that a put is synced.
+/// Where to report that a put is synced.
 enum Done {
-    /// This node, whose client asked: the number of the request.
+    /// To the local coordinator, by request number.
     Here(u64),
-    /// The node that asked.
+    /// To the peer that sent it, by correlation id.
     There(Arc<Outbox>, u64),
 }
 
-/// Answers until the endpoint fails.
+/// Serves requests until the endpoint fails.
 pub(super) async fn serve(options: &BaselineNode) -> Result<(), Problem> {
     let (server, client) = identity::read(&options.identity)?;
     let mut endpoint = super::endpoint(options.listen, Some(server))?;
@@ -73,7 +74,7 @@ pub(super) async fn serve(options: &BaselineNode) -> Result<(), Problem> {
     Ok(())
 }
 
-/// An outbox to another node, on which it confirms requests of this one.
+/// Dials a peer, and counts its responses as acknowledgements.
 fn reach(endpoint: &Endpoint, other: SocketAddr, under_way: &Arc<UnderWay>) -> Arc<Outbox> {
     let outbox = Arc::<Outbox>::default();
     let under_way = Arc::clone(under_way);
@@ -110,12 +111,13 @@ impl Node {
         if is_get {
             self.under_way.confirm(request);
         } else {
-            // Gone only if the disk has failed.
+            // The channel closes only if the disk has failed.
             let _ = self.disk.send(Put { payload, done: Done::Here(request) });
         }
     }
 
-    /// This node's part of what another one's client wants. The value itself is read, and stays here: one copy of it is enough.
+    /// Handles a peer's request. A get reads the value but does not send it, since the coordinator has its
+    /// own copy.
     fn replicate(&self, node: &Arc<Outbox>, Frame { correlation, payload, .. }: Frame) {
         if self.found(&payload).is_some() {
             node.send(Kind::Answer, correlation, Bytes::new());
@@ -124,7 +126,7 @@ impl Node {
         }
     }
 
-    /// What a get finds, empty if that is nothing; `None`: it is none.
+    /// Runs a get, and returns empty bytes for a missing key. `None` if the payload is not a get.
     fn found(&self, payload: &[u8]) -> Option<Bytes> {
         let (_, key, _) = parts(payload).filter(|(wanted, ..)| *wanted == GET)?;
         let row = self.rows.get(key).ok().flatten();
@@ -141,7 +143,7 @@ impl UnderWay {
         number
     }
 
-    /// One more of the three has done its part.
+    /// Counts one replica's acknowledgement.
     fn confirm(&self, number: u64) {
         let mut requests = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(request) = requests.waiting.get_mut(&number) else { return };

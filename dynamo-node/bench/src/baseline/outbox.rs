@@ -1,4 +1,4 @@
-//! Outbox: a stream on which frames that wait are written together.
+//! Coalesces queued frames into single writes on a stream.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -12,10 +12,10 @@ use tokio::sync::Notify;
 use super::identity::NAME;
 use crate::Problem;
 
-/// Between two attempts to reach somebody who is not there yet.
+/// The delay between attempts to connect to a node that is still starting.
 const DIAL_PAUSE: Duration = Duration::from_millis(50);
 
-/// What waits to be written. It can be filled before there is a connection.
+/// A send buffer. Frames can be queued before the connection exists.
 #[derive(Debug, Default)]
 pub(crate) struct Outbox {
     waiting: Mutex<BytesMut>,
@@ -23,12 +23,12 @@ pub(crate) struct Outbox {
 }
 
 impl Outbox {
-    /// Puts a frame behind those that wait.
+    /// Queues a frame.
     pub(crate) fn send(&self, kind: Kind, correlation: u64, payload: Bytes) {
         let is_first = {
             let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
             let is_first = waiting.is_empty();
-            // Fails for payloads only that no workload has.
+            // No workload has a payload large enough to fail.
             let _ = Frame { kind, correlation, payload }.encode(&mut waiting);
             is_first
         };
@@ -37,7 +37,7 @@ impl Outbox {
         }
     }
 
-    /// Writes what waits until the connection is lost.
+    /// Writes queued frames until the connection is lost.
     pub(crate) async fn write(&self, mut stream: SendStream) -> Result<(), Problem> {
         loop {
             let batch = self.waiting.lock().unwrap_or_else(PoisonError::into_inner).split().freeze();
@@ -50,7 +50,7 @@ impl Outbox {
     }
 }
 
-/// Hands on what comes in until the connection is lost.
+/// Passes incoming frames to the callback until the connection is lost.
 pub(crate) async fn read(mut stream: RecvStream, mut take: impl FnMut(Frame)) -> Result<(), Problem> {
     let mut decoder = FrameDecoder::new(PAYLOAD_BYTES_MAX);
     while let Some(chunk) = stream.read_chunk(usize::MAX, true).await? {
@@ -62,7 +62,8 @@ pub(crate) async fn read(mut stream: RecvStream, mut take: impl FnMut(Frame)) ->
     Ok(())
 }
 
-/// Connects an outbox to somebody who may not be there yet, says who is calling, and hands on the answers.
+/// Connects with retries, sends the `caller` byte, then drains the outbox and passes responses to the
+/// callback.
 pub(crate) async fn dial(
     endpoint: Endpoint,
     address: SocketAddr,

@@ -18,7 +18,7 @@ use crate::baseline::{CLIENT, GET, PUT, endpoint, identity, payload};
 /// An outbox for each node.
 pub(super) struct Connections(Vec<Arc<Node>>);
 
-/// One worker's.
+/// One worker's connection.
 pub(crate) struct Hand(Arc<Node>);
 
 #[derive(Default)]
@@ -52,7 +52,7 @@ pub(super) fn start(directory: &Path) -> Result<(Servers, super::Connections), P
         let waiting = Arc::clone(&node.waiting);
         let take = move |frame: Frame| {
             let asked = waiting.lock().unwrap_or_else(PoisonError::into_inner).remove(&frame.correlation);
-            // Whoever has given up does not want it any more.
+            // The caller may have timed out.
             let _ = asked.map(|asked| asked.send(frame.payload));
         };
         tokio::spawn(outbox::dial(endpoint.clone(), address, CLIENT, Arc::clone(&node.outbox), take));

@@ -1,4 +1,4 @@
-//! Three nodes of this store, as `dynamo-node dev` starts them, and its own client.
+//! A three-node `dynamo-node dev` cluster, accessed through the Rust client.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -19,7 +19,7 @@ use crate::Problem;
 use crate::options::Options;
 use crate::workload::{Change, How};
 
-/// The bucket where the last writer wins, as it does everywhere in etcd and Redis.
+/// A last-writer-wins bucket, which matches the semantics of etcd and Redis.
 const LAST_WINS: &str = "last-wins";
 
 #[derive(Clone)]
@@ -30,7 +30,7 @@ pub(super) struct Connections {
     last_wins: Name,
 }
 
-/// One worker's, with what it has seen of the keys that it writes again.
+/// One worker's client, with the latest contexts and versions of the keys that it overwrites.
 pub(crate) struct Hand {
     connections: Connections,
     seen: HashMap<String, Context>,
@@ -56,7 +56,7 @@ async fn connect(profile: &Profile, options: &Options) -> Result<Connections, Pr
     administrator.ask_first_of(administrator.addresses(), &bucket).await?;
     let mut settings = Settings::default();
     if !options.offers.is_empty() {
-        // More keeps coming, so what is refused is given up.
+        // At a fixed rate new requests keep arriving, so rejected ones are not retried.
         settings.rounds_max = 1;
     }
     let client =
@@ -79,7 +79,7 @@ impl Connections {
 }
 
 impl Hand {
-    /// As an application writes: over what it has seen. One that does not know reads first.
+    /// Overwrites with the last known context, as an application would. Reads first if it has none.
     pub(super) async fn put(&mut self, key: &str, value: &Bytes, how: How) -> Result<(), Problem> {
         let (name, bucket) = (Key::new(key.to_owned())?, self.connections.bucket(how));
         let client = &self.connections.client;

@@ -1,7 +1,8 @@
-//! Three members of etcd, spoken to as its own clients do: gRPC over HTTP/2, one connection to each member, linearizable gets.
+//! A three-member etcd cluster, accessed like its official clients do: gRPC, one connection per member and
+//! linearizable gets.
 //!
-//! gRPC needs little of itself here: a message behind five bytes, and a status behind the answer. So there is no code made from etcd's
-//! definitions, only a few requests of <https://etcd.io/docs/v3.4/learning/api/>, field by field.
+//! Unary gRPC needs only a five-byte prefix and a status trailer, so the few requests are encoded without
+//! generated code. See <https://etcd.io/docs/v3.4/learning/api/>.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -17,10 +18,10 @@ use super::servers::{self, LOOK_EVERY, Servers, UNTIL_READY};
 use crate::Problem;
 use crate::workload::How;
 
-/// What a stream and a connection may have under way, bytes.
+/// The flow control window of streams and connections.
 const WINDOW_BYTES: u32 = 8 * 1024 * 1024;
 
-/// Where its journal may not grow beyond: far above what a benchmark writes.
+/// The backend quota, far above what a benchmark writes.
 const QUOTA_BYTES: &str = "8589934592";
 
 /// `Compare.target` for the revision of a key's last change, which is 0 for a missing key.
@@ -159,7 +160,7 @@ impl Hand {
             answer.extend_from_slice(&part);
         }
         let trailers = response.body_mut().trailers().await?;
-        // Where there is no answer the status comes with the headers.
+        // A response without a body carries its status in the headers.
         let said = trailers.as_ref().unwrap_or(response.headers());
         match said.get("grpc-status").map(http::HeaderValue::as_bytes) {
             Some(b"0") if answer.len() >= 5 => Ok(answer.freeze().slice(5..)),

@@ -1,4 +1,4 @@
-//! System: one cluster of three under load, and how it is spoken to.
+//! The three-node clusters under test, and their clients.
 
 mod baseline;
 pub(crate) mod dev;
@@ -22,10 +22,10 @@ use crate::workload::{
     Cell, Change, How, OVERWRITES, Operation, Workload, member, overwritten_key, read_key, read_keys, set_key,
 };
 
-/// Hands that write what the measured ones need, at the same time.
+/// The number of concurrent workers that load the initial data.
 const PREPARING: u32 = 64;
 
-/// How long values are that are only there to be replaced.
+/// The size of initial values that are only ever overwritten.
 const PLACEHOLDER_BYTES: usize = 16;
 
 /// Three servers, and connections to them.
@@ -34,13 +34,13 @@ pub(crate) struct System {
     servers: Servers,
     connections: Connections,
     hands: Vec<Hand>,
-    /// Sizes of which there are values to read.
+    /// The value sizes whose read keys are loaded.
     filled: BTreeSet<u64>,
-    /// So many workers' keys were overwritten often.
+    /// The number of workers whose keys have had their initial overwrites.
     overwritten: u32,
 }
 
-/// How further hands are made.
+/// Creates the workers' sessions.
 enum Connections {
     Baseline(baseline::Connections),
     Dynamo(dynamo::Connections),
@@ -49,7 +49,7 @@ enum Connections {
     Redis(redis::Connections),
 }
 
-/// What one worker holds on to while it does one operation after the other.
+/// One worker's connection and client state.
 pub(crate) enum Hand {
     Baseline(baseline::Hand),
     Dynamo(dynamo::Hand),
@@ -58,7 +58,7 @@ pub(crate) enum Hand {
 }
 
 impl System {
-    /// Starts all that are wanted. Whoever is not installed is left out, and that is said.
+    /// Starts the selected systems. Skips those that are not installed, with a warning.
     pub(crate) async fn start(options: &Options, directory: &Path) -> Result<Vec<Self>, Problem> {
         let mut systems = Vec::new();
         let programs = options.programs.clone().map_or_else(own_directory, Ok)?;
@@ -124,12 +124,12 @@ impl System {
         }
     }
 
-    /// What its servers have used so far.
+    /// The servers' resource usage so far.
     pub(crate) fn cost(&self) -> Cost {
         Cost::of(&self.servers.processes)
     }
 
-    /// Prints what `redis-benchmark` says of it, if it speaks that protocol.
+    /// Runs `redis-benchmark` and prints its output, if the system speaks RESP.
     pub(crate) async fn redis_benchmark(&self) -> Result<(), Problem> {
         let Connections::Redis(connections) = &self.connections else { return Ok(()) };
         for depth in [1, 16] {
@@ -143,12 +143,12 @@ impl System {
         Ok(())
     }
 
-    /// Stops its last server for a while.
+    /// Pauses the last server until the guard is dropped.
     pub(crate) fn freeze_one(&self) -> Frozen {
         Frozen::new(self.servers.processes.last().copied())
     }
 
-    /// Writes whatever has to be there before a cell can be measured.
+    /// Loads the data that a cell needs.
     pub(crate) async fn prepare(&mut self, cell: Cell) -> Result<(), Problem> {
         match cell.workload {
             Workload::New
@@ -194,7 +194,7 @@ impl System {
         self.each(workers, value(PLACEHOLDER_BYTES), puts).await
     }
 
-    /// So many hands at once, each with its own operations.
+    /// Runs each worker's operations, with all workers in parallel.
     async fn each(
         &mut self,
         workers: u32,
@@ -220,7 +220,8 @@ impl System {
         Ok(())
     }
 
-    /// The first so many hands, always in the same order: each worker gets its own again.
+    /// Takes the first `count` sessions from the pool. The order is stable, so a worker always gets the same
+    /// one.
     pub(crate) async fn take_hands(&mut self, count: u32) -> Result<Vec<Hand>, Problem> {
         let count = count as usize;
         while self.hands.len() < count {
@@ -230,7 +231,7 @@ impl System {
         Ok(self.hands.drain(..count).collect())
     }
 
-    /// Takes back what [`Self::take_hands`] gave.
+    /// Returns the sessions from [`Self::take_hands`] to the pool.
     pub(crate) fn give_back(&mut self, hands: Vec<Hand>) {
         self.hands.splice(..0, hands);
     }
@@ -249,8 +250,8 @@ impl Connections {
 }
 
 impl Hand {
-    /// Does it and waits for the answer. A get that finds nothing has failed: all that is read was written before.
-    /// Returns false if a swap found another version, which the next attempt then expects.
+    /// Runs one operation. A get that finds nothing fails, since all read keys are preloaded. Returns false
+    /// if a swap found another version, which the next attempt then expects.
     pub(crate) async fn operate(&mut self, operation: &Operation, value: &Bytes) -> Result<bool, Problem> {
         let found_bytes = match (operation, self) {
             (Operation::Swap { key, how }, Self::Dynamo(hand)) => return hand.swap(key, value, *how).await,
@@ -288,7 +289,7 @@ fn put(key: String, how: How) -> Operation {
     Operation::Put { key, how }
 }
 
-/// A value that cannot be made shorter by compressing it.
+/// An incompressible value.
 pub(crate) fn value(bytes: usize) -> Bytes {
     let mut state = 0x9e37_79b9_7f4a_7c15_u64;
     let mut next = || {

@@ -1,4 +1,5 @@
-//! A Redis primary with two replicas, each of which syncs every write; a put waits until one replica has it, too. Gets ask the primary.
+//! A Redis primary and two replicas, which all sync every write. A put waits for one replica, and gets go to
+//! the primary.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -18,7 +19,7 @@ pub(super) struct Connections {
     pub(super) asks_to_wait: bool,
 }
 
-/// One worker's connection: Redis answers what comes on one in order, and a `WAIT` holds up whatever is behind it.
+/// Each worker has its own connection, because a `WAIT` blocks the commands behind it.
 pub(crate) struct Hand {
     stream: BufReader<TcpStream>,
     asks_to_wait: bool,
@@ -76,12 +77,12 @@ impl Connections {
     }
 }
 
-/// What Redis may answer to what is asked here.
+/// The reply types that the benchmark's commands can get.
 #[derive(Debug, PartialEq, Eq)]
 enum Reply {
     Done,
     Number(i64),
-    /// How many bytes a value has; `None`: there is none.
+    /// The length of a bulk string, or `None` for nil.
     Value(Option<usize>),
 }
 
@@ -162,14 +163,14 @@ impl Hand {
         self.stream.read_line(&mut line).await?;
         let reply = reply(line.trim_end())?;
         if let Reply::Value(Some(bytes)) = reply {
-            // The value, and the end of its line.
+            // Skip the value and its CRLF.
             self.stream.read_exact(&mut vec![0; bytes + 2]).await?;
         }
         Ok(reply)
     }
 }
 
-/// A command as RESP has it: an array of strings, each behind its length.
+/// Encodes a command as a RESP array of bulk strings.
 fn command(words: &[&[u8]]) -> Vec<u8> {
     let mut command = format!("*{}\r\n", words.len()).into_bytes();
     for word in words {
@@ -180,7 +181,7 @@ fn command(words: &[&[u8]]) -> Vec<u8> {
     command
 }
 
-/// The first line of a reply.
+/// Parses the first line of a reply.
 fn reply(line: &str) -> Result<Reply, Problem> {
     match line.split_at_checked(1) {
         Some(("+", _)) => Ok(Reply::Done),

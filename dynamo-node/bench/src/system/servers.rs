@@ -1,4 +1,4 @@
-//! Servers: processes that end with the benchmark, and ports for them.
+//! Starts and stops server processes, and finds free ports for them.
 
 use std::fs::{self, File};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
@@ -10,27 +10,25 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::Problem;
 
-/// How long servers may take until they serve.
 pub(super) const UNTIL_READY: Duration = Duration::from_mins(1);
 
-/// Between two looks at whether they do.
 pub(super) const LOOK_EVERY: Duration = Duration::from_millis(50);
 
-/// What was started for one system.
+/// The processes of one system. Dropping this terminates them.
 pub(crate) struct Servers {
     children: Vec<Child>,
-    /// Those whose use is counted.
+    /// The pids whose resource usage is measured.
     pub(super) processes: Vec<u32>,
 }
 
 impl Servers {
-    /// The children are the servers.
+    /// Measures the children themselves.
     pub(super) fn new(children: Vec<Child>) -> Self {
         let processes = children.iter().map(Child::id).collect();
         Self { children, processes }
     }
 
-    /// Keeps all their threads on these processors.
+    /// Pins all server threads to these CPUs.
     pub(super) fn pin(&self, cpus: &str) -> Result<(), Problem> {
         for process in &self.processes {
             let ran = Command::new("taskset").args(["-acp", cpus, &process.to_string()]).output();
@@ -54,7 +52,7 @@ impl Drop for Servers {
     fn drop(&mut self) {
         for child in &mut self.children {
             let pid = i32::try_from(child.id()).ok().and_then(Pid::from_raw);
-            // One that has ended already does not mind.
+            // The process may have exited already.
             let _ = pid.map(|pid| kill_process(pid, Signal::TERM));
         }
         for child in &mut self.children {
@@ -79,13 +77,13 @@ impl Drop for Frozen {
     }
 }
 
-/// Whether a program can be found. It is asked for its version, since Debian keeps some out of a user's path.
+/// Whether the program can be run. Tries `--version`, since Debian installs some outside a user's `PATH`.
 pub(super) fn is_installed(program: &str) -> bool {
     let asked = Command::new(program).arg("--version").stdout(Stdio::null()).stderr(Stdio::null()).status();
     asked.is_ok()
 }
 
-/// Starts a server; what it says goes into the file `log` of its directory, which is made.
+/// Creates `directory` and starts a server in it, with its output in the file `log`.
 pub(super) fn spawn(command: &mut Command, directory: &Path) -> Result<Child, Problem> {
     fs::create_dir_all(directory)?;
     let log = File::create(directory.join("log"))?;
@@ -93,13 +91,13 @@ pub(super) fn spawn(command: &mut Command, directory: &Path) -> Result<Child, Pr
     child.map_err(|error| format!("cannot start {}: {error}", command.get_program().display()).into())
 }
 
-/// Loopback addresses that nobody listens at, for TCP.
+/// Finds unused loopback TCP addresses.
 pub(super) fn free_tcp<const N: usize>() -> Result<[SocketAddr; N], Problem> {
-    // All are held until the last is known, so that no two are the same.
+    // All sockets stay open until the last is bound, so that the ports are distinct.
     free(|address| TcpListener::bind(address).and_then(|held| Ok((held.local_addr()?, held))))
 }
 
-/// The same for UDP.
+/// Finds unused loopback UDP addresses.
 pub(super) fn free_udp<const N: usize>() -> Result<[SocketAddr; N], Problem> {
     free(|address| UdpSocket::bind(address).and_then(|held| Ok((held.local_addr()?, held))))
 }
@@ -117,7 +115,8 @@ fn free<const N: usize, T>(
 mod tests {
     use super::*;
 
-    /// That servers can bind them is for `tests/short.rs` to show. Here a child of another test may hold them until it has started.
+    /// `tests/short.rs` checks that servers can bind them. Here, another test's child may briefly inherit the
+    /// sockets.
     #[test]
     fn free_ports_are_all_different() {
         let [one, two, three] = free_tcp().unwrap();

@@ -12,7 +12,7 @@ use crate::disk::Stop;
 use crate::event::Alarm;
 use crate::world::World;
 
-/// How often an administrator looks whether an operation has reached its [`Point`], in microseconds.
+/// How often an administrator polls an operation for its [`Point`].
 const POLL_US: u64 = 10_000;
 
 /// Where an operation is cancelled.
@@ -22,12 +22,12 @@ pub(super) enum Point {
     Phase(Phase),
     /// A partition has moved.
     Settled,
-    /// The same, and one of its former owners is stopped, so that it cannot move back.
+    /// A partition has moved, and a former owner is then stopped so that it cannot move back.
     FormerOwnerDown,
 }
 
 impl Administrators {
-    /// What keeps the final checks from assuming a fixed N, if anything does.
+    /// The reason why the final checks cannot assume a fixed N yet, if any.
     pub fn unfinished(&self, world: &World) -> Option<&'static str> {
         if world.setup.changes_replicas() && self.all.iter().any(|one| one.waits.is_some()) {
             return Some("an administrator waits for a response");
@@ -42,7 +42,7 @@ impl Administrators {
         world.setup.changes_replicas() && !may_stay && world.has_mixed_factors()
     }
 
-    /// Cancels the running operation if it has reached a point, or else looks again soon.
+    /// Cancels the running operation if it has reached `point`, and otherwise polls again.
     pub(super) fn interrupt(&mut self, world: &mut World, number: usize, point: Point) {
         let Some(one) = self.all.get_mut(number) else { return };
         let state = world.in_force();
@@ -103,7 +103,7 @@ pub(super) fn think_of(world: &mut World) -> Option<VecDeque<Deed>> {
     Some(limit.into_iter().chain([stage]).chain(commit).chain(point.map(Deed::Interrupt)).collect())
 }
 
-/// Another N, with the joins that it needs and sometimes with further changes of members.
+/// Stages a different N with the joins that it needs, and sometimes other membership changes.
 fn stage(world: &mut World) -> Option<Deed> {
     let (lost, mut healthy, mut waiting) = (lost(world), healthy(world), waiting(world));
     let mut factors = world.setup.replication_factors.clone();

@@ -5,7 +5,6 @@ use shared::id::NodeId;
 /// A partition's owners at some time.
 #[derive(Debug, Clone, Copy)]
 pub struct Owners<'a> {
-    /// The list.
     pub nodes: &'a [NodeId],
     /// Its write quorum.
     pub w: usize,
@@ -14,11 +13,10 @@ pub struct Owners<'a> {
 /// A node's claim to have caught up in one partition.
 #[derive(Debug, Clone, Copy)]
 pub struct Claim<'a> {
-    /// The node.
     pub node: NodeId,
     /// Whether it has lost writes that it had acknowledged.
     pub lost_data: bool,
-    /// The other nodes of which it holds everything that they had when it started.
+    /// The peers whose data, as of this node's start, it holds in full.
     pub sources: &'a [NodeId],
     /// The owners when it started.
     pub at_start: Owners<'a>,

@@ -14,9 +14,9 @@ const ROUNDING_US: u64 = 2_000;
 /// The events of a run that limit the guarantees. Times are in microseconds.
 #[derive(Debug)]
 pub(crate) struct Limits<'a> {
-    /// From when on consensus guarantees nothing.
+    /// When the guarantees of consensus ended.
     pub(crate) void_us: u64,
-    /// From when on plain writes may be reordered or lost.
+    /// The time after which plain writes may be reordered or lost.
     pub(crate) plain_void_us: u64,
     /// When a clock jumped, or keys changed owners among clocks that disagree.
     pub(crate) clock_changes_us: &'a [u64],

@@ -13,7 +13,7 @@ use super::{Check, Circumstances, Judgement, Left, Violation};
 use crate::history::{History, Moment, Read, WriteId, WriteOutcome, Wrote};
 use crate::set::Set;
 
-/// What was acknowledged by a time, and what those writes had replaced.
+/// The acknowledged writes at some time, and the writes that they superseded.
 #[derive(Debug, Default, Clone)]
 struct Acknowledged {
     writes: Set,
@@ -27,7 +27,7 @@ impl Acknowledged {
     }
 }
 
-/// A verdict on one read, if it is bad.
+/// The result of one check on one read.
 type Verdict = Result<(), (Check, String)>;
 
 pub(super) struct Judge<'a> {
@@ -36,15 +36,16 @@ pub(super) struct Judge<'a> {
     pasts: Pasts,
     gone: Gone,
     sessions: Sessions,
-    /// What was acknowledged so far, by place and by how many owners confirmed; by one more, where a copy that is restored has it.
+    /// Acknowledged writes, by key index and number of acknowledging owners. The count is one higher for
+    /// writes that predate a restored backup.
     acknowledged: BTreeMap<(usize, u8), Acknowledged>,
-    /// What was acknowledged so far and survives the disks that were wiped, by place.
+    /// Acknowledged writes that must survive the run's disk losses, by key index.
     lasting: BTreeMap<usize, Acknowledged>,
-    /// What each read under way has to see.
+    /// The writes that each read in flight must see.
     owed: BTreeMap<usize, Acknowledged>,
-    /// The same for the listing under way, by place.
+    /// The writes that the running listing must reflect, by key index.
     owed_to_listing: Vec<Acknowledged>,
-    /// What values said about dots.
+    /// The write that each dot was first read with.
     dots: BTreeMap<Dot, WriteId>,
     judgement: Judgement,
 }
@@ -114,7 +115,7 @@ impl<'a> Judge<'a> {
         };
         let Circumstances { n, wiped, disks_wiped, restored, copied_us, .. } = self.circumstances;
         if owners > wiped {
-            // What a restored disk has in its copy it never lost: no owner more is asked for because of it.
+            // A restore loses no write that predates the backup, so such a write needs no extra owner.
             let spared = if at_us < copied_us { restored } else { 0 };
             let worth = owners.saturating_add(spared).min(n);
             add(self.acknowledged.entry((wrote.place, worth)).or_default());
@@ -124,7 +125,8 @@ impl<'a> Judge<'a> {
         }
     }
 
-    /// What a read that begins now has to see: what enough owners have confirmed for any R of them to include one.
+    /// The writes that a read starting now must see, because every R owners include one that acknowledged
+    /// them.
     fn owed(&self, read: &Read) -> Acknowledged {
         if read.owners_only { self.owed_to_quorum(read.place, read.r) } else { Acknowledged::default() }
     }
@@ -147,7 +149,7 @@ impl<'a> Judge<'a> {
         self.history.places.get(place).is_some_and(|place| place.keeps_siblings)
     }
 
-    /// Everything that is wrong with what a read saw.
+    /// Checks a completed read, and returns all its violations.
     fn read_ended(&mut self, number: usize, at_us: u64) -> Vec<(Check, String)> {
         let read = self.read(number);
         let seen = match self.what_was_seen(read) {
@@ -186,7 +188,7 @@ impl<'a> Judge<'a> {
         judged.into_iter().filter_map(Result::err).collect()
     }
 
-    /// The writes that a read saw, if they are ones that it may have seen.
+    /// Maps a read's siblings to writes. Fails on an unknown value, a reused dot or a rejected write.
     fn what_was_seen(&mut self, read: &Read) -> Result<Vec<WriteId>, (Check, String)> {
         let mut seen = Vec::new();
         for sibling in &read.siblings {
@@ -208,9 +210,9 @@ impl<'a> Judge<'a> {
         Ok(seen)
     }
 
-    /// Whether a write may be back after it was replaced, for a reason that is known: a twin of it, which under last-writer-wins may
-    /// have the later stamp (rule P5) and else comes when its id is forgotten (rule P3); or its place's clock having been cut short
-    /// (rule P6).
+    /// Whether a superseded write may legitimately reappear. A duplicate of it can have a later timestamp
+    /// under last-writer-wins (rule P5), or arrive after its request id was dropped (rule P3). The key's
+    /// clock can also be truncated (rule P6).
     fn may_return(&self, write: WriteId) -> bool {
         let wrote = self.wrote(write);
         let place = self.history.places.get(wrote.place);
@@ -229,7 +231,7 @@ impl<'a> Judge<'a> {
         Err((Check::Expiry, format!("{} was read after it had expired", self.told(expired))))
     }
 
-    /// What acknowledged writes had replaced does not come back.
+    /// Checks that no value superseded by an acknowledged write reappears.
     fn stays_deleted(&self, seen: &[WriteId], overcome: Option<&Set>, by: &str) -> Verdict {
         let Some(overcome) = overcome else { return Ok(()) };
         let is_back =
@@ -240,7 +242,7 @@ impl<'a> Judge<'a> {
         Err((Check::StaysDeleted, what))
     }
 
-    /// What a client knows to be replaced does not come back to it, whoever was told of the replacement.
+    /// Checks that a client never rereads a value after seeing its successor, acknowledged or not.
     fn goes_on(&self, seen: &[WriteId], before: &[WriteId]) -> Verdict {
         let overcome = self.pasts.overcome_by(before);
         let is_back =

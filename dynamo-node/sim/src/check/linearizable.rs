@@ -15,7 +15,6 @@ const ALTERNATIVES_MAX: usize = 32;
 /// What must hold for an operation to apply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Condition {
-    /// Nothing.
     Always,
     /// The key has no value.
     Absent,
@@ -30,7 +29,6 @@ pub enum Condition {
 /// What an operation does if its condition holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Action {
-    /// Nothing.
     Read,
     /// Stores this value.
     Set(u64),
@@ -40,7 +38,7 @@ pub enum Action {
     Increment,
 }
 
-/// What the client was told.
+/// The result that the client received.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Outcome {
     /// The condition held, and the action took effect.
@@ -60,11 +58,8 @@ pub struct Operation {
     pub began: u64,
     /// When the client had the response.
     pub ended: u64,
-    /// Its condition.
     pub condition: Condition,
-    /// Its action.
     pub action: Action,
-    /// Its outcome.
     pub outcome: Outcome,
     /// What the response says about the key before the operation. `Always` if it says nothing.
     pub found: Condition,

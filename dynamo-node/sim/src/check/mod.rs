@@ -18,26 +18,26 @@ use std::fmt;
 
 use crate::history::{History, WriteId};
 
-/// A check, by what it holds the cluster to.
+/// A property that the simulator checks. Violation reports print these names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Check {
     /// 1: every acknowledged write survives, as a sibling or in the causal past of one.
     Survival,
-    /// 2: no write that saw another is its sibling, and no write is its own.
+    /// 2: a write is never a sibling of itself or of a write that it superseded.
     FalseSibling,
     /// 3: a dot never names two writes.
     OneDotOneWrite,
-    /// 4: replicas are equal after healing, byte for byte, with true Merkle leaves and indexes; no hints are left, and what was
-    /// deleted is reaped.
+    /// 4: after healing, replicas are byte-identical with correct Merkle leaves and indexes, no hints remain,
+    /// and tombstones are purged.
     Convergence,
-    /// 5: a read that began after an acknowledgement sees that write or a descendant, while R+W>N; or, if it was deleted
-    /// meanwhile, nothing of it.
+    /// 5: with R+W>N, a read that starts after an acknowledgement sees that write or a descendant, unless it
+    /// was deleted since.
     QuorumRead,
-    /// 6: what an acknowledged write had replaced, a deletion above all, is never read again, whatever was reaped since; and
-    /// at the end it lies on no disk (T1).
+    /// 6: a value superseded by an acknowledged write or deletion is never read again, even after a purge,
+    /// and ends up on no disk (T1).
     StaysDeleted,
-    /// 7: what a client has seen when it asked all owners is seen by it again when it asks all owners again, or a descendant of
-    /// it, as long as no process ended meanwhile and no disk lost anything.
+    /// 7: a client's reads from all owners are monotonic, as long as no process stops and no disk loses data
+    /// between them.
     Session,
     /// Commands on a last-writer-wins key that do not overlap give the results of a sequential model, whatever the clocks say.
     Sequential,
@@ -53,7 +53,7 @@ pub enum Check {
     Chain,
     /// No replica shows a conditional write before it is decided.
     Undecided,
-    /// Updates succeed after healing, and with one owner away.
+    /// Updates succeed after healing, and with one owner down.
     Progress,
     /// A deleted key leaves no acceptor state behind.
     Purged,
@@ -71,64 +71,65 @@ pub enum Check {
     JoinLaws,
     /// Restoring a typed key twice equals restoring it once.
     Restore,
-    /// A value is not read after it has expired, where clocks are right.
+    /// An expired value is not read, provided that clocks are correct.
     Expiry,
-    /// A hint is forgotten only when its owner holds what it held, safely (H1). Judged from the disks.
+    /// A hint is deleted only after its owner has synced its contents (H1). Checked on the disks.
     HintHome,
-    /// A node whose "not found" counts holds what it could have missed (P7). Judged from the disks.
+    /// A node's "not found" counts only once it has the writes that it missed (P7). Checked on the disks.
     CaughtUp,
-    /// What nobody wrote to that key is never read.
+    /// A read returns only values that were written to its key.
     Invention,
-    /// A write whose writer was told that nothing was changed is never read.
+    /// A write that failed with nothing written is never read.
     RefusalKept,
-    /// A context that was changed is never taken.
+    /// A tampered context is never accepted.
     Forgery,
     /// After healing, every key can be read and written.
     Availability,
-    /// The same while a member is away and another was just restarted, with the cluster's own R and W. No request fails
-    /// during planned maintenance.
+    /// Every key is available at the cluster's R and W while one member is down and another has just
+    /// restarted. No request fails during planned maintenance.
     Service,
-    /// A node takes its store for one that lacks data only if it does; and no longer than until it is refilled.
+    /// Nodes report their state correctly. In particular, a store is marked as lacking data only from an
+    /// actual loss until it is rebuilt.
     Belief,
-    /// A cluster in which everybody is there, and equal, and nobody asks for anything sends next to nothing.
+    /// An idle, converged cluster sends almost no traffic.
     Quiet,
-    /// The declared state comes to say where members are that have moved.
+    /// The cluster metadata eventually has each member's new address.
     Addresses,
-    /// A key that lives is there for whoever asks, though one clock is wrong.
+    /// A live key is readable through every node while one clock is wrong.
     WrongClock,
-    /// Every owner that answers for a partition lists the keys in it that live, whatever its clock shows.
+    /// Every owner that serves a partition lists its live keys, regardless of its clock.
     Listing,
     /// A listing that succeeds during faults has every key acknowledged before it began, and none whose deletion was (P16).
     Scan,
-    /// Of each version of the declared state there is one, everywhere; no node goes back; a commit that succeeded is in it
-    /// (M1). Judged from the nodes, like all that follow.
+    /// All nodes agree on each metadata version, none regresses, and no successful commit is lost (M1). This
+    /// and the following are checked on the nodes.
     OneRing,
     /// Every replica list has N distinct members (M3). The cluster's N, R and W change only as planned.
     Distinct,
-    /// A node that was told of a later start of its own speaks as a later one (M4).
+    /// A node never uses a lower boot number than a peer has reported for it (M4).
     BootsGrow,
-    /// A former member is none again, and serves nothing (M5).
+    /// A former member never rejoins or serves requests (M5).
     StaysOut,
-    /// A new owner answers only when it has everything that was acknowledged before (X1); at the end all have (X4).
+    /// A new owner serves reads only once it has all earlier acknowledged writes (X1). When the change ends,
+    /// all owners have them (X4).
     NewOwnersWhole,
-    /// An old copy goes only when every owner has what is in it, safely (X3).
+    /// An old copy is deleted only after every owner has synced its contents (X3).
     OldCopyLast,
-    /// One change of the ring at a time (X5).
+    /// Only one ring change runs at a time (X5).
     OneTransition,
-    /// A change of the ring comes to its end, with everybody there.
+    /// A ring change completes once all members are up.
     RingRests,
-    /// A node keeps to its contract with the world.
+    /// A node honours its contract with the runtime, such as sending valid messages and not busy-looping.
     Conduct,
 }
 
-/// A check that failed, and how.
+/// A failed check.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Violation {
-    /// Which.
     pub check: Check,
-    /// When, in microseconds of the world.
+    /// Simulated time.
     pub at_us: u64,
-    /// What was seen.
+    /// A description of the failure.
     pub what: String,
 }
 
@@ -145,45 +146,43 @@ impl fmt::Display for Violation {
     }
 }
 
-/// Under which conditions a history came about.
+/// The faults and settings that a history's checks must allow for.
 #[derive(Debug, Clone, Copy)]
 pub struct Circumstances {
-    /// N, on the scale of the history.
+    /// The normalised N; see `world::quorums`.
     pub n: u8,
-    /// How many owners of a key lost anything at most: were wiped, restored from a copy, or had a record damaged.
+    /// The most owners of one key that lost data to a wipe, a restore or corruption.
     pub wiped: u8,
-    /// The same of all disks. A lost zone takes fallbacks too.
+    /// The number of disks that lost data, which includes a lost zone's fallbacks.
     pub disks_wiped: u8,
-    /// How many of those were restored. A node that was not started again between the copy and the end of that disk cannot know that
-    /// it was: until it is compared with all others, what it had confirmed since the copy is missing there.
+    /// How many of them were restored. A node that did not restart between backup and restore cannot detect
+    /// the rollback, and lacks later writes until it has repaired from all peers.
     pub restored: u8,
-    /// When the copy was made that is restored: what was acknowledged earlier is in it, and is to be found as if nothing had
-    /// happened.
+    /// When the restored backup was taken. The restore must not affect writes acknowledged before then.
     pub copied_us: u64,
-    /// R and W of the cluster where the ring moves: what is read or written with less is not promised to meet meanwhile. 1
-    /// where it stands still.
+    /// The smallest R and W that are guaranteed to overlap: the cluster's own if the ring changes,
+    /// otherwise 1.
     pub quorum_least: u8,
-    /// Whether wall clocks jumped, so that nobody can say from outside when a value expires.
+    /// Whether wall clocks jumped, which makes expiry times unpredictable.
     pub clocks_jumped: bool,
 }
 
-/// A value that lies on a disk at the end, whether anybody reads it or not.
+/// A write that is still on a disk when the run ends, whether or not it was read.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Left {
-    /// The write that it is of.
     pub write: WriteId,
-    /// Whose disk, in words.
+    /// Names the disk in a violation.
     pub disk: String,
 }
 
-/// What came of judging a history.
+/// The result of checking a history.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Judgement {
-    /// The first violation of each check that failed, in the order of time.
+    /// The first violation of each check, in time order.
     pub violations: Vec<Violation>,
-    /// How many reads were held against acknowledged writes.
+    /// The number of reads checked against acknowledged writes.
     pub reads_held: u64,
-    /// How many were held against what their client had seen before.
+    /// The number of reads checked against their client's earlier reads.
     pub sessions_held: u64,
     /// How many keys listings had to include.
     pub live_keys_checked: u64,
@@ -199,7 +198,7 @@ impl Judgement {
     }
 }
 
-/// Judges a history, and what it left on disks.
+/// Checks a history, and the writes that remain on disk.
 pub fn check(history: &History, circumstances: Circumstances, left: &[Left]) -> Judgement {
     judge::Judge::new(history, circumstances).judge(left)
 }

@@ -3,7 +3,7 @@
 use crate::history::{History, WriteId, WriteOutcome};
 use crate::set::Set;
 
-/// The causal pasts of all writes. Within its place a write is known by its position among the writes there.
+/// The causal pasts of all writes. The sets identify a write by its index among the writes to its key.
 #[derive(Debug)]
 pub(super) struct Pasts {
     nth: Vec<usize>,
@@ -30,17 +30,17 @@ impl Pasts {
         Self { nth, of_place, past }
     }
 
-    /// The position of a write among those of its place.
+    /// The index of a write among the writes to its key.
     pub(super) fn nth(&self, write: WriteId) -> usize {
         self.nth.get(write.0).copied().expect("a write of the history")
     }
 
-    /// The write at a position of a place.
+    /// The inverse of [`Self::nth`].
     pub(super) fn at(&self, place: usize, nth: usize) -> Option<WriteId> {
         self.of_place.get(place)?.get(nth).copied()
     }
 
-    /// What the writer of a write had seen, directly or through what they had seen; the write itself left out.
+    /// The writes that this one transitively supersedes, excluding itself.
     pub(super) fn before(&self, write: WriteId) -> &Set {
         self.past.get(write.0).expect("a write of the history")
     }
@@ -52,7 +52,7 @@ impl Pasts {
         covered
     }
 
-    /// Their pasts alone: what these writes replaced.
+    /// The writes that any of these supersedes.
     pub(super) fn overcome_by(&self, writes: &[WriteId]) -> Set {
         let mut overcome = Set::default();
         writes.iter().for_each(|&write| overcome.unite(self.before(write)));
@@ -60,17 +60,16 @@ impl Pasts {
     }
 }
 
-/// What may be gone by a time: what was deleted, or has expired, and everything that its writer had seen (rule P9). Whether it
-/// was reaped, or a tombstone is still there, a client cannot tell.
+/// Tracks the writes that reads may omit: deletions, expired values and their causal pasts (rule P9). A
+/// client cannot tell whether they were purged.
 #[derive(Debug)]
 pub(super) struct Gone {
-    /// Of every place: writes that leave nothing to be read, and from when on, the earliest last.
+    /// Each key's upcoming deletions and expiries with their times, earliest last.
     ahead: Vec<Vec<(u64, WriteId)>>,
     gone: Vec<Set>,
 }
 
 impl Gone {
-    /// Nothing is gone yet.
     pub(super) fn of(history: &History) -> Self {
         let mut ahead = vec![Vec::new(); history.places.len()];
         for (number, wrote) in history.writes.iter().enumerate() {
@@ -89,7 +88,7 @@ impl Gone {
         Self { ahead, gone }
     }
 
-    /// What may be gone of a place by a time; to be asked in the order of time.
+    /// The writes to a key that may have disappeared by `at_us`. Calls must be in time order.
     pub(super) fn by(&mut self, at_us: u64, place: usize, pasts: &Pasts) -> &Set {
         let ahead = self.ahead.get_mut(place).expect("a place of the history");
         let gone = self.gone.get_mut(place).expect("a place of the history");

@@ -10,14 +10,14 @@ use crate::history::{Read, WriteId};
 /// When a read of all owners began, and what it found.
 type Seen = (u64, Vec<WriteId>);
 
-/// By client and place: reads of all owners.
+/// Reads from all owners, by client and key index.
 #[derive(Debug, Default)]
 pub(super) struct Sessions {
     seen: BTreeMap<(usize, usize), Vec<Seen>>,
 }
 
 impl Sessions {
-    /// What the client of a read has seen before it by reads that still bind.
+    /// The writes that this read's client has seen since the last disruption.
     pub(super) fn before(&self, read: &Read) -> Vec<WriteId> {
         let reads = self.seen.get(&(read.client, read.place)).into_iter().flatten();
         let binding = reads.filter(|(began_us, _)| *began_us > read.calm_since_us);
@@ -27,7 +27,7 @@ impl Sessions {
         seen
     }
 
-    /// A read has ended; those that do not bind any more are forgotten.
+    /// Records a completed read, and drops those from before the last disruption.
     pub(super) fn ended(&mut self, read: &Read, seen: &[WriteId]) {
         let reads = self.seen.entry((read.client, read.place)).or_default();
         reads.retain(|(began_us, _)| *began_us > read.calm_since_us);

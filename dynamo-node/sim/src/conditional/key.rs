@@ -83,7 +83,7 @@ impl KeyHistory {
         if self.usage == Usage::Counter { Action::Increment } else { Action::Set(self.entries.len() as u64) }
     }
 
-    /// The next request of a client that has so many left after it.
+    /// Chooses a client's next request. `left` is the number of requests that follow it.
     pub(super) fn choose(&self, left: u64, rng: &mut Rng) -> (Form, Action) {
         let (write, always) = (self.next_write(), Form::If(Condition::Always));
         let plain = if self.bucket == BucketKind::Linearizable { Form::Plain } else { always };

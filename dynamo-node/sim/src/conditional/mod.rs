@@ -48,11 +48,11 @@ struct Client {
     write: Option<Request>,
 }
 
-/// The clients, and what they were told.
+/// The clients and their histories.
 #[derive(Debug, Default)]
 pub(crate) struct Clients {
     pub(crate) keys: Vec<KeyHistory>,
-    /// By the number of the alarm that each waits for.
+    /// Keyed by the alarm that each client waits for.
     running: BTreeMap<u64, Client>,
     alarms: u64,
 }

@@ -18,7 +18,7 @@ pub enum BucketKind {
 pub enum Usage {
     /// All conditions, with unique values. Plain writes are mixed in if the bucket is linearizable.
     Register,
-    /// The same with short TTLs.
+    /// Like `Register`, with short TTLs.
     Lease,
     /// Increments and deletions.
     Counter,

@@ -1,4 +1,4 @@
-//! The faults and workloads under which each mutant shows.
+//! The faults and workloads that expose each mutant.
 
 use shared::wire::Protocol;
 
@@ -8,7 +8,7 @@ use crate::fault::Class;
 use crate::options::Options;
 
 impl Mutant {
-    /// Whether it shows only where the ring changes.
+    /// Whether only a ring change exposes it.
     fn needs_administrators(self) -> bool {
         matches!(
             self,
@@ -25,7 +25,7 @@ impl Mutant {
         )
     }
 
-    /// Whether it shows only where what was deleted is reaped.
+    /// Whether only tombstone purges expose it.
     fn needs_reaping(self) -> bool {
         matches!(
             self,
@@ -38,7 +38,7 @@ impl Mutant {
         )
     }
 
-    /// Sets the options under which its mistake shows: the faults that bring it out, busy clients on few keys.
+    /// Sets the options that expose it: suitable faults, and busy clients on few keys.
     pub(crate) fn expose(self, options: &mut Options) {
         options.classes = self.classes().to_vec();
         options.often = 8;
@@ -106,19 +106,19 @@ impl Mutant {
                 options.manners.think_ms = 20;
                 options.manners.clients = 12;
             }
-            // What was written before the forgetting has to live on beside what comes after it.
+            // Writes from before the hint's deletion must survive as siblings of later ones.
             Self::MinterOutlivesForgetting => {
                 options.manners.blind_per_mille = 1_000;
                 options.manners.think_ms = 300;
             }
-            // So few writes for a key that its record forgets no id by itself.
+            // Few writes per key, so that no record overflows its list of request ids.
             Self::RetrySaidToBeSentOnce => {
                 options.setup.nodes = 3;
                 options.manners.keys = 16;
                 options.manners.blind_per_mille = 100;
             }
             Self::ForgetsWhatCameSince => options.setup.delay_max_us = 200_000,
-            // Where nobody can stand in for others, who was away is told of what came meanwhile by those who hold it.
+            // Without fallbacks, a returning node gets missed writes only from the other owners.
             Self::ReapsOnATimer => options.setup.nodes = 3,
             Self::ReadsLagBehind => {
                 options.setup.disk_slowness = 50;

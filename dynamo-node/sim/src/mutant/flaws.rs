@@ -5,7 +5,7 @@ use dynamo_core::flaws::Flaws;
 use super::Mutant;
 
 impl Mutant {
-    /// The rules that the core breaks for it.
+    /// The switches that enable it in the core.
     pub(crate) fn flaws(self) -> Flaws {
         let mut flaws = Flaws::default();
         match self {

@@ -12,7 +12,7 @@ use shared::wire::rpc::Answer;
 
 use super::{Mutant, decoded};
 
-/// Changes what a node says, as the mutant would.
+/// Applies the mutant to an outgoing message.
 pub(crate) fn sending(mutant: Mutant, envelope: &mut Envelope) {
     match (mutant, &mut envelope.body) {
         (Mutant::BareWriteShipped, Body::Replicate(Replicate { record, .. })) => keep_newest(record),
@@ -46,7 +46,7 @@ pub(crate) fn sending(mutant: Mutant, envelope: &mut Envelope) {
     }
 }
 
-/// Changes what a node hears, as the mutant would.
+/// Applies the mutant to an incoming message.
 pub(crate) fn hearing(mutant: Option<Mutant>, envelope: &mut Envelope) {
     match (mutant, &mut envelope.body) {
         (Some(Mutant::BootsForgotten), Body::Digest(digest)) => digest.your_boot = Boot(0),
@@ -55,7 +55,7 @@ pub(crate) fn hearing(mutant: Option<Mutant>, envelope: &mut Envelope) {
     }
 }
 
-/// Changes what a client is told, as the mutant would.
+/// Applies the mutant to a client's response.
 pub(crate) fn replying(mutant: Option<Mutant>, reply: &mut Reply) {
     let (Some(mutant), Reply::Client(response)) = (mutant, reply) else { return };
     match (mutant, &mut response.result) {

@@ -17,7 +17,7 @@ use shared::token::PartitionId;
 
 use super::{Mutant, decoded, typed};
 
-/// A disk's rows before anything is written, with the mistakes that a store of the mutant makes.
+/// An empty store with the mutant's bugs enabled.
 pub(crate) fn empty_store(mutant: Option<Mutant>) -> MemoryStore {
     let mut store = MemoryStore::default();
     store.damage_is_absence = mutant == Some(Mutant::DamageIsAbsence);
@@ -113,14 +113,14 @@ fn raise_to(partition: PartitionId, to: u64) -> Change {
     Change::Epoch { partition, epoch: ReapEpoch { raised: to, had_leftovers: false } }
 }
 
-/// Whether a read sees what is safe instead of what was applied, as the mutant's would.
+/// Whether the mutant serves this read from synced instead of applied rows.
 pub(crate) fn lags(mutant: Option<Mutant>, query: &Query, ticket: Ticket) -> bool {
     mutant == Some(Mutant::ReadsLagBehind)
         && matches!(query, Query::Held { .. } | Query::HeldUnless { .. })
         && ticket.0.count_ones().is_multiple_of(2)
 }
 
-/// Makes what is there of a row what a record says, as if nothing had been there.
+/// Removes the stored row, so that merging `record` overwrites it.
 fn overwrite(contents: &mut MemoryStore, row: &Row, record: &Arc<Record>) {
     let emptied = Change::Leaf {
         leaf: leaf_of(row.token()),
@@ -132,7 +132,7 @@ fn overwrite(contents: &mut MemoryStore, row: &Row, record: &Arc<Record>) {
     }
 }
 
-/// What a start counts on from: the last actor of each partition, and the count that the disk remembers of it.
+/// Recovers each partition's latest local actor and counter from the stored clocks.
 pub(crate) fn minters_from_disk(
     contents: &MemoryStore,
     me: NodeId,
@@ -153,14 +153,14 @@ pub(crate) fn minters_from_disk(
     minters
 }
 
-/// Changes what a replica is told to store, as the mutant would.
+/// Applies the mutant to a submitted store operation.
 pub(crate) fn storing(mutant: Mutant, op: &mut LaneOp) {
     if mutant == Mutant::BufferedSaidToBeSynced {
         op.durability = Durability::Buffered;
     }
 }
 
-/// Changes what a node is told of how durable something is, as the mutant would.
+/// Applies the mutant to the durability that the store reports.
 pub(crate) fn reached(mutant: Option<Mutant>, durability: Durability) -> Durability {
     if mutant == Some(Mutant::BufferedSaidToBeSynced) { Durability::Synced } else { durability }
 }

@@ -23,7 +23,7 @@ const LAYOUTS: [(usize, usize, &[u8]); 10] = [
 ];
 
 impl Options {
-    /// The same with administrators who change the replication factor.
+    /// Adds administrators who change the replication factor.
     #[must_use]
     pub fn changing_replicas(mut self) -> Self {
         if self.setup.changes_replicas() {

@@ -6,7 +6,7 @@ use crate::rng::Rng;
 use crate::wan::Wan;
 
 impl Options {
-    /// The same with latency between zones, and with faults of whole zones.
+    /// Adds latency between zones, and faults of whole zones.
     #[must_use]
     pub fn across_zones(mut self) -> Self {
         if self.setup.wan.is_some() {

@@ -61,7 +61,7 @@ struct Sending {
     call: Option<CallId>,
 }
 
-/// The clients, and what they were told.
+/// The clients and their histories.
 #[derive(Debug, Default)]
 pub(crate) struct Clients {
     pub(crate) keys: Vec<RacedKey>,
@@ -71,7 +71,7 @@ pub(crate) struct Clients {
     current: BTreeMap<PartitionId, usize>,
     is_racing: bool,
     has_true_time: bool,
-    /// By the number of the alarm that each waits for.
+    /// Keyed by the alarm that each client waits for.
     running: BTreeMap<u64, Client>,
     alarms: u64,
 }
@@ -262,7 +262,7 @@ impl Sending {
     }
 }
 
-/// Whether a machine's node takes itself for a member.
+/// Whether a machine's node considers itself a member.
 fn serves(world: &World, machine: usize) -> bool {
     world.machine(machine).node.as_ref().is_some_and(|node| node.declared().is_some() && !node.has_left())
 }

@@ -31,7 +31,7 @@ pub struct Profile {
 }
 
 impl Profile {
-    /// A run with so many operations.
+    /// Draws a profile with this many maintenance operations.
     pub fn draw(operations: u64, rng: &mut Rng) -> Self {
         use Maintenance::{Convert, Decommission, Drain, Join, Purge, Restart};
         let kinds =

@@ -1,4 +1,4 @@
-//! Checks availability after convergence, with one member down for good and another restarted.
+//! Checks availability after convergence, with one member down throughout and another restarted.
 
 use shared::quorum::Quorum;
 
@@ -11,32 +11,29 @@ use crate::platters::differences_without;
 use super::Run;
 use crate::world::{POLL_US, quorum_of};
 
-/// How long a request may take while a member is away, in milliseconds, its retries included; and for each record on the links more.
+/// The request timeout with a member down, including retries. Slow links extend it.
 const PATIENCE_MS: u64 = 3_000;
 
-/// How long the others may take to become equal without it, in half seconds.
+/// How long the other members may take to converge, in half seconds.
 const ROUNDS_MAX: usize = 40;
 
-/// How a member is away.
+/// How a member is unavailable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Away {
-    /// It is stopped.
     Stopped,
-    /// It hears nobody, and nobody hears it.
+    /// It can neither send nor receive.
     CutOff,
-    /// It is heard, and hears nobody.
+    /// It can send but not receive.
     Deaf,
-    /// It hears the others, and nobody hears it.
+    /// It can receive but not send.
     Mute,
-    /// Its disk is full.
     FullDisk,
-    /// Its disk is slow.
     SlowDisk,
 }
 
 impl Run {
-    /// One member is away for good, and another is restarted meanwhile: every key is read and written with the cluster's own R
-    /// and W, and all others come to hold the same.
+    /// Takes one member down and restarts another. Every key must stay available at the cluster's R and W,
+    /// and the remaining members must converge.
     pub(super) fn absence(&mut self) -> Result<(), Violation> {
         let (state, members) = (self.world.in_force(), self.world.members());
         let needs_all = |quorum: Quorum| quorum.r().max(quorum.w()) >= quorum.n();

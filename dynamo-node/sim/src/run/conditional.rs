@@ -77,7 +77,7 @@ impl Run {
         self.conditional.burst(&mut self.world, key.unwrap_or(turn % profile.keys.len()));
     }
 
-    /// A partition is being purged or has entered another phase of a move.
+    /// Times a burst or a wipe to coincide with a partition's purge or move.
     pub(super) fn aim_at(&mut self, partition: PartitionId) {
         let (round_us, world) = (self.round_us(), &mut self.world);
         let state = world.in_force();
@@ -132,7 +132,7 @@ impl Run {
         world.alarm(300_000, Alarm::Upgrade);
     }
 
-    /// Updates every key through any member but those that are away. `None` writes a new value.
+    /// Updates every key through a member that is not in `away`. `None` writes a new value.
     pub(super) fn update_all(&mut self, action: Option<Action>, away: &[usize]) -> Result<(), Violation> {
         if !self.world.in_force().has_consensus() {
             return Ok(());
@@ -170,7 +170,7 @@ impl Run {
         Ok(false)
     }
 
-    /// Names the machines that are away.
+    /// Names the unavailable machines, for a violation.
     pub(super) fn without(&self, away: &[usize]) -> String {
         let names: Vec<String> = away.iter().map(|&at| self.world.machine(at).me.name.to_string()).collect();
         format!("without {}", names.join(", "))

@@ -15,11 +15,11 @@ use crate::check::Violation;
 use crate::clock::EPOCH_MS;
 use crate::history::Place;
 
-/// How long an owner may take to answer for a page, in milliseconds.
+/// The timeout for one page.
 const PATIENCE_MS: u32 = 4_000;
 
 impl Run {
-    /// The owner that leaves a key out of its listing, if one does. `None` too where an owner does not answer for it.
+    /// Describes an owner whose listing omits this key, if any. Skips owners that return no listing.
     pub(super) fn omits(&mut self, place: usize) -> Result<Option<String>, Violation> {
         let Some(place) = self.workload.history.places.get(place).cloned() else { return Ok(None) };
         let side = owners(&self.world, &place);
@@ -34,7 +34,7 @@ impl Run {
         Ok(None)
     }
 
-    /// What an owner lists of a place's partition, in pages as short as can be; `None`: it does not answer for it.
+    /// Lists the key's partition on one owner, one key per page. `None` if a request fails.
     fn listed(&mut self, owner: usize, place: &Place) -> Result<Option<BTreeSet<Key>>, Violation> {
         let partition = self.world.in_force().partitions.of(Token::of(place.bucket, &place.key));
         let (mut listed, mut after) = (BTreeSet::new(), None);

@@ -6,25 +6,25 @@ use crate::world::World;
 
 use super::{Run, owners};
 
-/// How long it may take until nothing is sent any more that an idle cluster does not need, in seconds.
+/// How long the cluster may take to fall back to idle traffic.
 const SECONDS_MAX: usize = 30;
 
-/// For how many seconds in a row it has to stay quiet.
+/// The required number of consecutive quiet seconds.
 const QUIET_SECONDS: usize = 3;
 
-/// How many bytes each member may send to each other one in an idle second for probes and gossip.
+/// The idle budget per second for probes and gossip from one member to another.
 const IDLE_BYTES_MAX: u64 = 19_000;
 
-/// And for the root of each partition, in comparisons.
+/// The additional budget for each partition's Merkle root.
 const ROOT_BYTES_MAX: u64 = 60;
 
-/// How long it may take until stores are refilled and new addresses declared, in microseconds: who has tried often rests for half a minute.
+/// The time allowed for rebuilds and address updates. It exceeds the longest backoff of 30 seconds.
 const MENDED_WITHIN_US: u64 = 45_000_000;
 
 const HOUR_MS: i64 = 3_600_000;
 
 impl Run {
-    /// Everybody is there and equal: no member takes its store for one that lacks anything, and no record travels.
+    /// Checks that a converged cluster sends no records, and that no member reports missing data.
     pub(super) fn repose(&mut self) -> Result<(), Violation> {
         let (mut quiet, mut loud) = (0, String::new());
         for _ in 0..SECONDS_MAX {
@@ -52,7 +52,7 @@ impl Run {
         Ok(())
     }
 
-    /// Waits until something is wrong no more, and not for ever.
+    /// Waits until the probe finds no problem, and fails `check` on a timeout.
     pub(super) fn outlast(
         &mut self,
         check: Check,
@@ -68,14 +68,14 @@ impl Run {
         Ok(())
     }
 
-    /// One member's clock is off by two hours, and a key lives for one: whoever is asked, it is there.
+    /// Checks that a key with a one-hour TTL stays visible while one member's clock is off by two hours.
     pub(super) fn wrong_clock(&mut self) -> Result<(), Violation> {
         let members = self.world.members();
         let place = 0;
         let wrong = self.world.rng.pick(&members);
         let by_ms = self.world.rng.pick(&[2 * HOUR_MS, -2 * HOUR_MS]);
         self.world.jump_clock(wrong, by_ms);
-        // Where all owners agree that it has expired, it is reaped, and nobody can know better.
+        // If all owners' clocks agree that it has expired, purging it is correct.
         let owners = self.workload.history.places.get(place).map(|place| owners(&self.world, place));
         let mut owners =
             members.iter().filter(|&&member| owners.is_some_and(|owners| owners.contains(member)));
@@ -84,7 +84,7 @@ impl Run {
         let lives_ms = Some(HOUR_MS.unsigned_abs());
         let deed =
             Deed::Write { context: None, deletes: false, lives_ms, durability: None, is_forged: false };
-        // To every owner: each is asked for its keys below.
+        // Write to all owners, since each one's listing is checked below.
         let quorum = Some(self.world.scale().n());
         self.job(Job { place, deed, strict: Some(true), quorum, patience_ms: 4_000 })?;
         for _ in 0..2 * members.len() {

@@ -37,7 +37,7 @@ impl Run {
         }
     }
 
-    /// A partition is being purged or has entered another phase of a move.
+    /// May start bursts on the keys of a partition that is being purged or moved.
     pub(super) fn aim_typed_burst(&mut self, partition: PartitionId) {
         let Some(profile) = &self.options.typed else { return };
         let partitions = self.world.in_force().partitions;
@@ -50,7 +50,7 @@ impl Run {
         }
     }
 
-    /// A convergent update must succeed through any member but those that are away.
+    /// Checks that a convergent update succeeds through a member that is not in `away`.
     pub(super) fn increment_without(&mut self, away: &[usize]) -> Result<(), Violation> {
         if self.options.typed.is_none() || !self.world.in_force().has_consensus() {
             return Ok(());

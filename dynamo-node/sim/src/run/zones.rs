@@ -10,10 +10,10 @@ use crate::event::Alarm;
 use crate::machine::Machine;
 use crate::world::{World, quorum_of};
 
-/// What a destroyed zone took with it.
+/// The replicas lost with a destroyed zone.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Loss {
-    /// The most owners of one key, on the scale of the history.
+    /// The most owners of one key, normalised.
     pub(super) owners: usize,
     pub(super) disks: usize,
     /// When it happened, if its members come back with empty disks.
@@ -21,7 +21,7 @@ pub(super) struct Loss {
 }
 
 impl Run {
-    /// Takes the disks of all members in a zone. They restart empty, or administrators replace them.
+    /// Destroys the disks of all members in a zone. They restart empty, or administrators replace them.
     pub(super) fn lose_a_zone(&mut self) {
         let world = &mut self.world;
         let zone = world.rng.index(world.setup.zones);

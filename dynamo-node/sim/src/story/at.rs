@@ -17,7 +17,7 @@ use super::{Cluster, in_words, key_of, values};
 use crate::clock::EPOCH_MS;
 use crate::disk::Stop;
 
-/// How a request is to be carried out; the cluster's own settings unless it says otherwise.
+/// Per-request overrides of the cluster's settings.
 #[derive(Debug, Clone, Default)]
 pub struct Wish {
     /// R of a get.
@@ -26,17 +26,15 @@ pub struct Wish {
     pub w: Option<u8>,
     /// Whether only owners count.
     pub strict: Option<bool>,
-    /// How durably a put is written.
     pub durability: Option<Durability>,
-    /// What the writer has seen.
     pub context: Option<Context>,
-    /// The request's id, to send it a second time; drawn if it is not given.
+    /// Set this to retry a request. `None` draws a new id.
     pub id: Option<RequestId>,
     /// How a put ranks under last-writer-wins.
     pub stamping: Stamping,
 }
 
-/// A node of a story.
+/// A handle to one node of a scenario.
 #[derive(Debug)]
 pub struct At<'a> {
     pub(super) cluster: &'a mut Cluster,
@@ -44,46 +42,45 @@ pub struct At<'a> {
 }
 
 impl At<'_> {
-    /// Ends the process without a word.
+    /// Kills the process.
     pub fn stop(&mut self) {
         self.cluster.world.stop(self.position, Stop::Killed);
     }
 
-    /// Cuts the power.
     pub fn lose_power(&mut self) {
         self.cluster.world.stop(self.position, Stop::PowerLost);
     }
 
-    /// Starts it with what its disk kept.
+    /// Starts the node from its disk.
     pub fn start(&mut self) {
         self.cluster.world.start(self.position);
     }
 
-    /// Cuts the power and puts an empty disk in.
+    /// Cuts the power and erases the disk.
     pub fn wipe(&mut self) {
         self.lose_power();
         self.cluster.world.wipe(self.position);
     }
 
-    /// Makes a copy of what is safe on its disk.
+    /// Backs up the disk's synced contents.
     pub fn back_up(&mut self) {
         self.cluster.world.back_up(self.position);
     }
 
-    /// Cuts the power and puts the copy of its disk in.
+    /// Cuts the power and restores the backup.
     pub fn restore(&mut self) {
         self.lose_power();
         self.cluster.world.restore(self.position);
     }
 
-    /// The reap epoch at which a key's partition stands on its disk.
+    /// The stored purge epoch of a key's partition.
     pub fn reap_epoch(&mut self, key: &str) -> u64 {
         let partition = self.cluster.world.declared.state.partitions.of(self.cluster.row(key).token());
         let epochs = &self.cluster.world.machine(self.position).disk.live.epochs;
         epochs.get(&partition).map_or(0, |epoch| epoch.raised)
     }
 
-    /// Stops the process, to be continued after so many milliseconds.
+    /// Pauses the process for `ms` milliseconds.
     pub fn freeze(&mut self, ms: u64) {
         self.cluster.world.freeze(self.position, ms * 1_000);
     }
@@ -99,12 +96,12 @@ impl At<'_> {
         self.cluster.world.machine_mut(self.position).disk.live.damaged.insert(row);
     }
 
-    /// Makes the disk so many times slower.
+    /// Slows the disk down by this factor.
     pub fn slow_down(&mut self, times: u64) {
         self.cluster.world.machine_mut(self.position).disk.slowness = times;
     }
 
-    /// Delays all writes for so many milliseconds.
+    /// Delays all writes for `ms` milliseconds.
     pub fn stall_writes(&mut self, ms: u64) {
         let until_us = self.cluster.world.now_us + ms * 1_000;
         self.cluster.world.machine_mut(self.position).disk.stall(until_us);
@@ -121,7 +118,7 @@ impl At<'_> {
         }
     }
 
-    /// Writes a value without having read.
+    /// Writes a value without a context.
     ///
     /// # Panics
     /// If it is not acknowledged.
@@ -160,7 +157,7 @@ impl At<'_> {
         }
     }
 
-    /// What this node's own disk holds of a key as an owner.
+    /// The sorted values of a key on this node's disk, ignoring hints.
     pub fn holds(&mut self, key: &str) -> Vec<String> {
         let record = self.cluster.world.machine(self.position).disk.object(&self.cluster.row(key));
         let siblings = record.into_iter().flat_map(|record| record.siblings.values());
@@ -169,15 +166,15 @@ impl At<'_> {
         values
     }
 
-    /// How many hints this node keeps for others.
+    /// The number of hints that this node stores.
     pub fn hints(&mut self) -> usize {
         self.cluster.world.machine(self.position).disk.live.hint_count()
     }
 
-    /// What the node says of itself.
+    /// Requests the node's status.
     ///
     /// # Panics
-    /// If it does not answer.
+    /// If it does not respond.
     pub fn status(&mut self) -> NodeStatus {
         match self.cluster.call(self.position, |call| Input::Look(call, Look::Status)) {
             Some(Reply::Look(Ok(Seen::Status(status)))) => *status,
@@ -202,7 +199,6 @@ impl At<'_> {
     }
 }
 
-/// A put as it is wished for.
 pub(super) fn put(bucket: BucketId, key: &str, value: Option<&str>, wish: Wish) -> Put {
     let Wish { w, strict, durability, context, .. } = wish;
     let value = value.map(|value| Value::from(value.to_owned()));

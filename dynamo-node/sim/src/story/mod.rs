@@ -33,13 +33,12 @@ use crate::world::{Happening, World};
 
 pub use at::{At, Wish};
 
-/// How long a story waits for an answer before it takes the call for lost, in milliseconds.
+/// How long a scenario waits for a response.
 const PATIENCE_MS: u64 = 20_000;
 
-/// The cluster of a story.
+/// The cluster of a scripted scenario.
 #[derive(Debug)]
 pub struct Cluster {
-    /// Everything behind it.
     pub world: World,
     /// The bucket of all keys. At first it is the one that keeps siblings.
     pub bucket: BucketId,
@@ -48,14 +47,14 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// So many nodes, three replicas, quorums of two; all of them up and compared.
+    /// Starts a cluster with N=3 and R=W=2, and waits until all nodes have caught up.
     pub fn of(nodes: usize) -> Self {
         let mut cluster = Self::waiting(nodes, true);
         cluster.settle();
         cluster
     }
 
-    /// So many nodes that have just started: as members, or waiting to be founded.
+    /// Starts the nodes, as members or waiting for bootstrap, without waiting for them to catch up.
     pub fn waiting(nodes: usize, founded: bool) -> Self {
         let setup = Setup { founded, ..Setup::of(nodes) };
         let mut world = World::new(7, setup, None, Trace::default());
@@ -93,12 +92,12 @@ impl Cluster {
         self.world.look_at_links();
     }
 
-    /// Ends everything that went wrong: all nodes run and reach each other.
+    /// Ends all faults and starts all nodes.
     pub fn heal(&mut self) {
         fault::heal(&mut self.world);
     }
 
-    /// Lets time pass, in milliseconds.
+    /// Advances simulated time.
     pub fn pass(&mut self, ms: u64) {
         let until_us = self.world.now_us + ms * 1_000;
         self.world.alarm(ms * 1_000, Alarm::Pause);
@@ -109,7 +108,7 @@ impl Cluster {
         assert_eq!(self.world.hint_lost, None);
     }
 
-    /// Lets time pass until the running nodes are compared and no hint is left that could be delivered.
+    /// Runs until the running nodes have caught up and no deliverable hint remains.
     ///
     /// # Panics
     /// If that takes longer than a minute.
@@ -122,12 +121,12 @@ impl Cluster {
         assert!(settled, "the cluster did not settle: {:?}", differences(&self.world));
     }
 
-    /// What keeps the disks of all nodes from being equal, if anything does.
+    /// Describes the first inconsistency among the disks, if any.
     pub fn differences(&self) -> Option<String> {
         differences(&self.world)
     }
 
-    /// Founds a cluster of all nodes by asking the first.
+    /// Bootstraps a cluster of all nodes through the first one.
     pub fn init(&mut self) -> AdminResult {
         let state = &self.world.declared.state;
         let members = state.members.iter().map(|(&node, member)| InitMember {
@@ -159,7 +158,7 @@ impl Cluster {
     }
 
     fn is_settled(&mut self) -> bool {
-        // A member that has not heard of its being one yet is not settled.
+        // A new member must first learn that it has joined.
         let running: Vec<usize> =
             self.world.members().into_iter().filter(|&at| self.world.machine(at).is_running()).collect();
         if self.world.member_that_is_behind().is_some() && running.len() == self.world.members().len() {
@@ -174,7 +173,7 @@ impl Cluster {
         })
     }
 
-    /// Asks a node, and lets time pass until it has answered; `None`: it never did.
+    /// Sends a request and runs until its reply. `None` on a timeout.
     fn call(&mut self, position: usize, question: impl FnOnce(CallId) -> Input) -> Option<Reply> {
         let call = self.world.ask(position, question);
         self.world.alarm(PATIENCE_MS * 1_000, Alarm::Attempt(0, call));
@@ -212,7 +211,7 @@ fn key_of(key: &str) -> Key {
     Key::new(key.to_owned()).expect("a short key")
 }
 
-/// The administrator of every story.
+/// The author of all admin requests in a scenario.
 fn somebody() -> Author {
     Author { name: "admin".to_owned(), serial: "01".to_owned() }
 }

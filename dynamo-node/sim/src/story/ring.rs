@@ -24,17 +24,17 @@ use crate::trace::Trace;
 use crate::world::{Happening, World};
 
 impl Cluster {
-    /// So many members, all of them up and compared, and so many nodes more that wait to become members.
+    /// Starts a settled cluster, and spare nodes that wait to join.
     pub fn with_spares(nodes: usize, spares: usize) -> Self {
         Self::made_of(Setup { spares, ..Setup::of(nodes) })
     }
 
-    /// A cluster made of exactly this, all of its nodes up and compared.
+    /// Starts a cluster, and waits until all nodes have caught up.
     pub fn made_of(setup: Setup) -> Self {
         Self::with_mutant(setup, None)
     }
 
-    /// The same with a deliberate bug.
+    /// Like [`Self::made_of`], with a deliberate bug.
     pub fn with_mutant(mut setup: Setup, mutant: Option<Mutant>) -> Self {
         setup.config.flaws = mutant.map_or(setup.config.flaws, Mutant::flaws);
         let mut world = World::new(7, setup, mutant, Trace::default());
@@ -44,14 +44,13 @@ impl Cluster {
         cluster
     }
 
-    /// Puts to many keys through one node, ten keys each millisecond from now on, without waiting for answers in between. How
-    /// many were acknowledged; where one was whom too few of those have who answer reads by then, the world says so
-    /// ([`World::broken`]).
+    /// Sends ten puts per millisecond through one node without waiting for responses, and returns how many
+    /// were acknowledged. An acknowledged put that a quorum read could miss is reported in [`World::broken`].
     pub fn puts(&mut self, number: usize, keys: &[String]) -> usize {
         self.puts_as(Input::Client, number, keys)
     }
 
-    /// The same by another kind of client.
+    /// Like [`Self::puts`], with another kind of input.
     pub fn puts_as(&mut self, input: fn(CallId, Request) -> Input, number: usize, keys: &[String]) -> usize {
         let mut asked: BTreeMap<CallId, (Row, RequestId)> = BTreeMap::new();
         let mut acknowledged = 0;
@@ -81,31 +80,31 @@ impl Cluster {
         acknowledged
     }
 
-    /// The world's time, in milliseconds.
+    /// The simulated time.
     pub fn now_ms(&self) -> u64 {
         self.world.now_us / 1_000
     }
 
-    /// The members, by the newest declared state that is in force anywhere.
+    /// The members in the newest metadata that any node has adopted.
     pub fn members(&self) -> Vec<usize> {
         let mut members: Vec<usize> = self.world.members().into_iter().map(|at| at + 1).collect();
         members.sort_unstable();
         members
     }
 
-    /// The voter who conducts a change of the ring while it is up.
+    /// The voter that coordinates rebalancing while it is up.
     ///
     /// # Panics
-    /// If nobody votes.
+    /// If there are no voters.
     pub fn first_voter(&self) -> usize {
         let first = self.world.in_force().voters().next().expect("a voter");
         self.world.position_of(first).expect("a machine") + 1
     }
 
-    /// Asks a node as an administrator.
+    /// Sends an admin request.
     ///
     /// # Panics
-    /// If it does not answer.
+    /// If the node does not respond.
     pub fn admin(&mut self, number: usize, admin: Admin) -> AdminResult {
         match self.call(number - 1, |call| Input::Admin(call, somebody(), admin)) {
             Some(Reply::Admin(result)) => result,
@@ -113,10 +112,10 @@ impl Cluster {
         }
     }
 
-    /// Asks several nodes at once, and returns the answers in the order of the questions.
+    /// Sends concurrent admin requests, and returns the responses in request order.
     ///
     /// # Panics
-    /// If one does not answer.
+    /// If a node does not respond.
     pub fn admins(&mut self, asked: impl IntoIterator<Item = (usize, Admin)>) -> Vec<AdminResult> {
         let ask = |(number, admin): (usize, Admin)| {
             self.world.ask(number - 1, |call| Input::Admin(call, somebody(), admin))
@@ -138,15 +137,15 @@ impl Cluster {
         calls.iter().filter_map(|call| told.remove(call)).collect()
     }
 
-    /// The plan of what is staged, as a node sees it.
+    /// Requests a node's plan for the staged changes.
     pub fn plan(&mut self, number: usize) -> PlanId {
         self.plan_of(number, Vec::new())
     }
 
-    /// The plan of what is staged and of these.
+    /// Requests a plan for the staged changes plus `changes`.
     ///
     /// # Panics
-    /// If there is none.
+    /// If planning fails.
     pub fn plan_of(&mut self, number: usize, changes: Vec<Change>) -> PlanId {
         match self.call(number - 1, |call| Input::Look(call, Look::Plan { changes })) {
             Some(Reply::Look(Ok(Seen::Plan(plan)))) => plan.id,
@@ -154,12 +153,12 @@ impl Cluster {
         }
     }
 
-    /// Stages these, reads the plan and commits it, through one node.
+    /// Stages, plans and commits changes through one node.
     pub fn change(&mut self, number: usize, changes: Vec<Change>) -> Result<OperationId, Failure> {
         self.commit(number, changes, false)
     }
 
-    /// The same, whatever stands in the way that may be insisted on.
+    /// Like [`Self::change`], but overrides blockers as `--insist` does.
     pub fn change_insisting(&mut self, number: usize, changes: Vec<Change>) -> Result<OperationId, Failure> {
         self.commit(number, changes, true)
     }
@@ -199,22 +198,21 @@ impl Cluster {
         }
     }
 
-    /// Lets so many partitions move at once.
+    /// Limits the number of partitions that move concurrently.
     ///
     /// # Panics
-    /// If that is refused.
+    /// If the request fails.
     pub fn limit(&mut self, number: usize, partitions_at_once: u32) {
         let limit = Admin::Limit { bytes_per_second: None, partitions_at_once: Some(partitions_at_once) };
         self.admin(number, limit).expect("limits are set");
     }
 
-    /// The members that run.
     pub fn running(&self) -> Vec<usize> {
         let runs = |number: &usize| self.world.machine(number - 1).is_running();
         self.members().into_iter().filter(runs).collect()
     }
 
-    /// Another member that runs and has the newest declared state.
+    /// Another running member with the newest metadata.
     ///
     /// # Panics
     /// If there is none.
@@ -222,7 +220,7 @@ impl Cluster {
         let newest = Some(self.world.in_force().edition());
         let is_another = |other: &usize| {
             let machine = self.world.machine(other - 1);
-            // A node that decides its own departure leaves before that version is in force anywhere.
+            // A node that decides its own departure leaves before any node adopts that version.
             let has_left = machine.node.as_ref().is_some_and(|node| node.has_left());
             *other != number && machine.edition == newest && !has_left
         };
@@ -230,10 +228,10 @@ impl Cluster {
         self.node(other)
     }
 
-    /// How an operation stands, as a member tells it that has the newest declared state.
+    /// An operation's state, according to a member with the newest metadata.
     ///
     /// # Panics
-    /// If it knows nothing of it.
+    /// If the operation is unknown.
     pub fn operation(&mut self, operation: OperationId) -> OperationState {
         let newest = Some(self.world.in_force().edition());
         let has_it = |number: &usize| self.world.machine(number - 1).edition == newest;
@@ -241,10 +239,10 @@ impl Cluster {
         self.operation_at(number, operation)
     }
 
-    /// How an operation stands, as a node tells it.
+    /// An operation's state, according to one node.
     ///
     /// # Panics
-    /// If it knows nothing of it.
+    /// If the operation is unknown.
     pub fn operation_at(&mut self, number: usize, operation: OperationId) -> OperationState {
         match self.call(number - 1, |call| Input::Look(call, Look::Cluster)) {
             Some(Reply::Look(Ok(Seen::Cluster(cluster)))) => {
@@ -255,7 +253,7 @@ impl Cluster {
         }
     }
 
-    /// Lets time pass until an operation is over everywhere, a minute at most. Says whether it is.
+    /// Waits up to a minute for an operation to end. Returns whether it did.
     pub fn ends(&mut self, operation: OperationId) -> bool {
         (0..120).any(|_| {
             self.pass(500);

@@ -32,12 +32,12 @@ impl Cluster {
         held.map(|(_, _, envelope)| &envelope.body)
     }
 
-    /// Loses the messages that are held back.
+    /// Drops the held messages.
     pub fn lose_held(&mut self) {
         self.world.held.clear();
     }
 
-    /// Lets time pass until a condition holds, for 20 s at most. Returns whether it does.
+    /// Runs for up to 20 s until a condition holds. Returns whether it does.
     pub fn until(&mut self, holds: impl Fn(&Self) -> bool) -> bool {
         let until_us = self.world.now_us + PATIENCE_MS * 1_000;
         while !holds(self) && self.world.now_us < until_us {
@@ -96,7 +96,7 @@ impl At<'_> {
         self.cluster.updated(call)
     }
 
-    /// Runs a convergent update that reads and writes so many replicas.
+    /// Runs a convergent update with R and W set to `replicas`.
     ///
     /// # Panics
     /// If it fails.

@@ -63,7 +63,7 @@ impl Command {
     }
 }
 
-/// The quorums of a request, on the scale of the history. Those of consensus are a strict majority.
+/// A request's normalised quorums. Consensus uses a strict majority.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Quorums {
     pub(crate) r: u8,
@@ -77,7 +77,7 @@ impl Quorums {
     }
 }
 
-/// What the client was told.
+/// The result that the client received.
 #[derive(Debug, Clone)]
 pub(crate) enum Response {
     /// The request may take effect once, at any time after it began.
@@ -147,7 +147,7 @@ pub(crate) struct KeyHistory {
 }
 
 impl KeyHistory {
-    /// Whether it takes another request without having more than so many.
+    /// Whether the key can take another request within `requests_max`.
     pub(super) fn is_open(&self, requests_max: usize) -> bool {
         let failed_first = self.entries.first().is_some_and(|first| !first.is_acknowledged());
         let unknown = self.entries.iter().filter(|entry| entry.is_unknown_write()).count();

@@ -36,7 +36,8 @@ pub use profile::{Profile, Shape, Usage};
 /// The most clients on one key.
 const CLIENTS_MAX: usize = 4;
 
-/// A key is followed by another after so many requests. It keeps the rest for bursts during its purge or move.
+/// A new key takes over after this many requests. The remaining capacity is for bursts during a purge or
+/// move.
 const REQUESTS_PER_KEY: usize = 22;
 
 /// Below the time for which simulated clusters keep request ids (rule P9).
@@ -66,7 +67,7 @@ struct Sending {
     call: Option<CallId>,
 }
 
-/// The clients, and what they were told.
+/// The clients and their histories.
 #[derive(Debug, Default)]
 pub(crate) struct Clients {
     pub(crate) keys: Vec<KeyHistory>,
@@ -74,7 +75,7 @@ pub(crate) struct Clients {
     pub(crate) target: Option<PartitionId>,
     /// The latest key of each kind.
     current: BTreeMap<usize, usize>,
-    /// By the number of the alarm that each waits for.
+    /// Keyed by the alarm that each client waits for.
     running: BTreeMap<u64, Client>,
     alarms: u64,
     conditional_per_mille: u64,
@@ -91,7 +92,7 @@ impl Clients {
         self.running.is_empty()
     }
 
-    /// The key on which the clients of this kind go on. `None` until its bucket exists.
+    /// The current key of this kind, created if needed. `None` until its bucket exists.
     pub(crate) fn key_of(&mut self, world: &World, profile: &Profile, kind: usize) -> Option<usize> {
         let is_usable =
             |&key: &usize| self.clients_on(key) > 0 || self.history(key).is_open(REQUESTS_PER_KEY);

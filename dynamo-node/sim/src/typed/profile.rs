@@ -5,11 +5,8 @@ use crate::rng::Rng;
 /// The type that clients give a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Shape {
-    /// Increments.
     Counter,
-    /// Members.
     Set,
-    /// Fields.
     Map,
 }
 
@@ -22,7 +19,7 @@ impl Shape {
 pub enum Usage {
     /// Concurrent additions and removals, with any quorums.
     Edits,
-    /// The same with SET, DEL, replacements and TTLs.
+    /// Like `Edits`, plus SET, DEL, replacements and TTLs.
     Resets,
     /// Concurrent additions of the same names, and a single removal of them.
     Cart,

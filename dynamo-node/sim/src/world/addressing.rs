@@ -15,10 +15,10 @@ use crate::event::Local;
 use crate::machine::address_at;
 use crate::mutant::Mutant;
 
-/// How many addresses there are beside those of the machines: so few that one often comes to where another was.
+/// The number of unused addresses. It is small, so that machines often reuse each other's.
 const SPARE_ADDRESSES: usize = 2;
 
-/// Where a node believes the others to be.
+/// A node's view of its peers' addresses.
 #[derive(Debug, Default)]
 pub(crate) struct AddressBook {
     addresses: BTreeMap<NodeId, SocketAddr>,
@@ -26,7 +26,7 @@ pub(crate) struct AddressBook {
 }
 
 impl World {
-    /// Gives a machine whose node does not run another address.
+    /// Gives a stopped machine a new address.
     pub fn relocate(&mut self, position: usize) {
         let all = (0..self.machines.len() + SPARE_ADDRESSES).map(address_at);
         let is_free =
@@ -38,7 +38,7 @@ impl World {
         self.trace.line(self.now_us, Some(position), || format!("moves to {address}"));
     }
 
-    /// A member that clients would look for where it is not.
+    /// Describes a member whose address in the metadata is stale, if any.
     pub fn member_declared_elsewhere(&self) -> Option<String> {
         self.in_force().members.iter().find_map(|(&node, member)| {
             let address = self.machine(self.position_of(node)?).me.address;
@@ -47,21 +47,23 @@ impl World {
         })
     }
 
-    /// Whether one machine dials another where it is. Who else answers at an address is turned away by its certificate.
+    /// Whether `from` has the current address of `to`. Another node at a stale address would fail the
+    /// certificate check.
     pub(super) fn knows_address(&self, from: usize, to: usize) -> bool {
         let other = &self.machine(to).me;
         !self.setup.learns_addresses
             || self.machine(from).book.addresses.get(&other.node) == Some(&other.address)
     }
 
-    /// The core says where a node is.
+    /// Records a peer address that the core has reported.
     pub fn introduce(&mut self, position: usize, node: NodeId, address: SocketAddr) {
         if self.mutant != Some(Mutant::IgnoresNewAddresses) {
             self.note_address(position, node, Some(address));
         }
     }
 
-    /// A version is in force: members are dialled where the core has them, and of the others only those that wait and are linked.
+    /// Takes the members' addresses from the core after a metadata change. Of the other nodes, keeps only
+    /// connected ones that wait to join.
     pub(super) fn adopt_addresses(&mut self, position: usize) {
         let Some(members) = self.machine(position).node.as_ref().map(|node| node.addresses()) else { return };
         let book = &self.machine(position).book;
@@ -76,7 +78,7 @@ impl World {
         }
     }
 
-    /// A node finds out who answers at its seed.
+    /// Lets a node discover the peer at its seed address.
     pub(super) fn ask_seed(&mut self, position: usize) {
         let active = self.in_force().members.iter().filter(|(_, member)| member.status != Status::Joining);
         let is_seed = |&seed: &usize| seed != position && !self.machine(seed).is_destroyed;
@@ -92,7 +94,7 @@ impl World {
         to.is_some_and(|to| self.knows_address(from, to) && self.receiving_life(from, to).is_some())
     }
 
-    /// Changes an entry of the book; the node is told if a link rises or falls by it.
+    /// Updates an address, and notifies the node if that connects or disconnects the peer.
     fn note_address(&mut self, position: usize, node: NodeId, address: Option<SocketAddr>) {
         let was_linked = self.is_linked(position, node);
         let addresses = &mut self.machine_mut(position).book.addresses;

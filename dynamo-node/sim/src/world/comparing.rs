@@ -17,11 +17,11 @@ use crate::check::Check;
 use crate::check::catch_up::{Claim, Owners};
 use crate::machine::Machine;
 
-/// What another machine held at some time, safely: its rows with their clocks.
+/// The clocks of a machine's synced rows at some time.
 pub(crate) type Snapshot = BTreeMap<Row, VectorClock>;
 
 impl World {
-    /// Writes down what all other machines hold.
+    /// Snapshots all other machines when this one starts.
     pub(super) fn write_down_others(&mut self, position: usize) {
         let others = (0..self.machines.len()).filter(|&other| other != position);
         let held_by_others = others.map(|other| (other, self.clocks_at(other))).collect();
@@ -29,7 +29,7 @@ impl World {
         self.machine_mut(position).ring_at_start = Some(self.in_force().ring.clone());
     }
 
-    /// A machine's disk is another now: nobody can learn from it any more what it held before.
+    /// Retakes the snapshots of a machine whose disk was replaced, since peers cannot fetch its old data.
     pub(super) fn write_down_anew(&mut self, position: usize) {
         let holds = self.clocks_at(position);
         for machine in &mut self.machines {
@@ -39,7 +39,7 @@ impl World {
         }
     }
 
-    /// A machine has set a part of its store aside: nobody can learn that from it any more, either.
+    /// Removes a machine's quarantined rows from its snapshots, since peers cannot fetch them.
     pub(super) fn write_down_less(&mut self, position: usize) {
         let left: BTreeSet<Row> = self.machine(position).disk.live.objects.keys().cloned().collect();
         for machine in &mut self.machines {
@@ -54,7 +54,7 @@ impl World {
         objects.iter().map(|(row, record)| (row.clone(), record.clock.clone())).collect()
     }
 
-    /// A node says that it was compared in all partitions that it owns.
+    /// Checks a node's claim to have caught up in all its partitions.
     pub(super) fn says_it_is_compared(&mut self, position: usize) {
         let machine = self.machine(position);
         let Some(declared) = machine.node.as_ref().and_then(|node| node.declared()).map(Arc::clone) else {
@@ -89,7 +89,7 @@ impl World {
         self.machine_mut(position).lacks_data = false;
     }
 
-    /// A member that would take its store for one that lacks data at its next start, or does now.
+    /// Describes a member whose persistent data loss flag is set, if any.
     pub fn member_that_distrusts_itself(&self) -> Option<String> {
         let members = self.members().into_iter().map(|member| self.machine(member));
         let mut distrusting =
@@ -100,7 +100,8 @@ impl World {
         ))
     }
 
-    /// A node notes that its store lacks data: only if its disk was replaced since it was last compared, or it must quarantine.
+    /// Checks that a node records a data loss only if its disk was replaced since it last caught up, or it
+    /// must quarantine.
     pub(super) fn notes_a_lack(&mut self, position: usize) {
         let must_quarantine = self.missed_purges_while_dismissed(position);
         self.machine_mut(position).may_lack_data |= must_quarantine;
@@ -130,7 +131,7 @@ impl World {
         was.zip(is).is_some_and(|(was, is)| was != is) && stale.answered_by(me).any(is_behind)
     }
 
-    /// What of others a machine lacks in a partition, in words.
+    /// Describes the peers' writes that a machine lacks in a partition.
     fn lacks(&self, position: usize, partition: PartitionId) -> String {
         let partitions = self.declared.state.partitions;
         let held = &self.machine(position).disk.live.objects;
@@ -152,7 +153,7 @@ impl World {
         of_partition.into_iter().all(|(row, clock)| self.has_seen(held.get(row), row, clock))
     }
 
-    /// Whether a record has seen everything of a clock but what was reaped.
+    /// Whether a record covers a clock, ignoring purged writes.
     fn has_seen(&self, record: Option<&Arc<Record>>, row: &Row, clock: &VectorClock) -> bool {
         let nothing = VectorClock::default();
         self.register.descends(row, record.map_or(&nothing, |record| &record.clock), clock)

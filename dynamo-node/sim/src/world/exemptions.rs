@@ -14,9 +14,9 @@ pub(crate) struct Exemptions {
     pub(crate) void_us: Option<u64>,
     /// When a node's time changed, or keys changed owners among clocks that disagree.
     pub(crate) clock_changes_us: Vec<u64>,
-    /// How far each node's cluster time is ahead of the world's, in milliseconds.
+    /// The offset of each node's cluster time from simulated time.
     offsets_ms: BTreeMap<usize, u64>,
-    /// A machine that only others can tell of its rollback, and the memory id of its copy.
+    /// A machine that can learn of its rollback only from peers, and the store id in its backup.
     rolled_back: Option<(usize, Option<u64>)>,
 }
 
@@ -39,7 +39,7 @@ impl World {
         }
     }
 
-    /// A disk went back to a copy from this start, and its store cannot tell. Any peer must be able to.
+    /// Records a rollback to `boot` that the store cannot detect. The guarantees hold only if every peer can.
     pub(super) fn note_rollback(&mut self, position: usize, boot: Boot) {
         let node = self.machine(position).me.node;
         let knows = |other: usize| {
@@ -53,14 +53,15 @@ impl World {
         self.count_losses();
     }
 
-    /// With each start, a node that has not heard of its rollback catches up with the start that its peers know.
+    /// Each restart brings a rolled-back node's boot number closer to the one that its peers know, which
+    /// hides the rollback.
     pub(super) fn note_stop(&mut self, position: usize) {
         if self.unaware_of_rollback() == Some(position) {
             self.void_guarantees();
         }
     }
 
-    /// A disk was wiped, or restored from a copy.
+    /// Records a wipe or a restore.
     pub(super) fn note_data_loss(&mut self, position: usize) {
         let (state, node) = (self.in_force(), self.machine(position).me.node);
         let mut placements = self.ledger.keys().map(|row| state.placed(state.partitions.of(row.token())));

@@ -11,7 +11,7 @@ use super::World;
 pub(super) struct Expiries {
     /// For each machine, when its clock jumped, and how far it was ahead until then. Both are in microseconds.
     jumps: BTreeMap<usize, Vec<(u64, i64)>>,
-    /// When something of a row was purged, and the machines that owned it then.
+    /// The time of each purge of a row, and its owners then.
     purges: BTreeMap<Row, Vec<(u64, Vec<usize>)>>,
 }
 
@@ -32,7 +32,7 @@ impl World {
         Some(*at_us)
     }
 
-    /// A machine has purged something of a row.
+    /// Records a row's owners when a machine purges all or part of it.
     pub(super) fn note_owners_at_purge(&mut self, position: usize, row: &Row) {
         let declared = self.machine(position).node.as_ref().and_then(|node| node.declared());
         let state = declared.map_or(self.in_force(), |declared| &declared.state);

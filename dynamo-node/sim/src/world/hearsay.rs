@@ -7,8 +7,8 @@ use super::World;
 use crate::check::Check;
 
 impl World {
-    /// Somebody who says what is not: of a cluster that has been healed for a while, or one in which this member has been out of reach
-    /// for longer than it takes to call it down.
+    /// Describes a member with an incorrect status, if any. The cluster must have been healed for a while,
+    /// except that `away` has been unreachable for long enough to be marked down.
     pub fn member_that_is_wrong(&self, away: Option<usize>) -> Option<String> {
         let asked = self.members().into_iter().filter(|&member| Some(member) != away);
         asked.into_iter().find_map(|member| {
@@ -17,7 +17,8 @@ impl World {
         })
     }
 
-    /// A member whose disk was replaced, and that does not count on all others yet: one of them may still tell it so.
+    /// Describes a member with a replaced disk that does not see all peers up yet. One of them may still
+    /// reveal its data loss.
     pub fn member_that_has_not_met_all(&self) -> Option<String> {
         let mut replaced = self.members().into_iter().filter(|&member| self.machine(member).may_lack_data);
         let has_met_all = |status: &NodeStatus| status.peers.iter().all(|peer| peer.liveness == Liveness::Up);
@@ -26,7 +27,7 @@ impl World {
         Some(format!("everybody is there, and {} does not call them all up", self.machine(member).me.name))
     }
 
-    /// A change of the ring is not called stalled where nothing has gone wrong.
+    /// Checks that no ring change is reported as stalled before the first fault.
     pub(super) fn judge_report(&mut self, from: usize, body: &Body) {
         let (Body::Transfer(Transfer::Progress(progress)), false) = (body, self.was_disturbed) else {
             return;
@@ -50,7 +51,7 @@ impl World {
         status.peers.iter().find_map(|peer| {
             let position = self.position_of(peer.node).filter(|position| members.contains(position))?;
             let name = &self.machine(position).me.name;
-            // One that fell often has to answer for a while before it is called up.
+            // A flapping node must be stable for a while before it is marked up, so accept `Suspect`.
             let wrong = if Some(position) == away { Liveness::Up } else { Liveness::Down };
             if peer.liveness == wrong {
                 return Some(format!("that {name} is {:?}, and it is not", peer.liveness));

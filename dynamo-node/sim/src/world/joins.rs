@@ -39,7 +39,7 @@ fn broken_law(a: &Record, b: &Record, c: &Record) -> Option<&'static str> {
 }
 
 impl World {
-    /// Looks at the next operation of a lane. `None` unless its row is typed somewhere.
+    /// Inspects the next operation of a lane before it runs. `None` if there is nothing to check afterwards.
     pub(super) fn before_typed(&mut self, position: usize, lane: usize) -> Option<Pending> {
         let disk = &self.machines.get(position)?.disk;
         let LaneOp { row, kind, .. } = disk.next_op(lane)?;
@@ -66,7 +66,7 @@ impl World {
         Some(Pending::Merge(joined))
     }
 
-    /// That operation has succeeded.
+    /// Checks the stored record after a lane operation has succeeded.
     pub(super) fn after_typed(&mut self, position: usize, row: &Row, pending: Pending, has_removed: bool) {
         let stored = self.machine(position).disk.live.objects.get(row).map(Arc::clone);
         match pending {

@@ -60,7 +60,7 @@ impl World {
         state.bucket_options.keys().copied().find(|&bucket| state.is_linearizable(bucket))
     }
 
-    /// A store has run a motion.
+    /// Records a store's vote.
     pub(super) fn note_motion(&mut self, position: usize, row: &Row, motion: &Motion) {
         let Some(record) = self.machine(position).disk.object(row) else { return };
         let (ballot, is_pending) = (motion.ballot(), record.is_pending());
@@ -82,7 +82,7 @@ impl World {
         }
     }
 
-    /// A node has asked its store to commit a proposal.
+    /// Checks and records a proposal that a node is committing.
     pub(super) fn note_decision(&mut self, row: &Row, ballot: Ballot, proposal: &Proposal) {
         let round = self.ledger.get(row).and_then(|rounds| rounds.proposals.get(&ballot));
         let Some(round) = round.filter(|round| !round.is_decided) else { return };
@@ -143,7 +143,7 @@ impl World {
         }
     }
 
-    /// A store has changed a row.
+    /// Checks that a changed row shows only decided writes.
     pub(super) fn check_visible(&mut self, position: usize, row: &Row) {
         let Some(record) = self.machine(position).disk.object(row) else { return };
         let (rounds, latest) = (self.ledger.get(row), record.clock.get(Actor::CONSENSUS));
@@ -162,7 +162,7 @@ impl World {
         }
     }
 
-    /// A store has purged a record with acceptor state.
+    /// Records the purge of a record with acceptor state.
     pub(super) fn note_purge(&mut self, row: &Row, record: &Record) {
         self.sometimes.count("acceptor state purged");
         let purged = &mut self.ledger.entry(row.clone()).or_default().purged;
@@ -172,7 +172,7 @@ impl World {
         }
     }
 
-    /// A metadata version has come into force.
+    /// Schedules bursts on the partitions that a new metadata version moves.
     pub(super) fn note_moves(&mut self, state: &ClusterState) {
         if !self.setup.has_updates {
             return;

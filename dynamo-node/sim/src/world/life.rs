@@ -15,7 +15,7 @@ use crate::links::Pair;
 use crate::mutant::{self, Mutant};
 
 impl World {
-    /// Starts a machine's node with what its disk kept.
+    /// Starts a machine's node from its disk.
     pub fn start(&mut self, position: usize) {
         if self.machine(position).is_running() || self.machine(position).is_destroyed {
             return;
@@ -57,8 +57,8 @@ impl World {
         self.look_at_links();
     }
 
-    /// Gives a machine the newest release, or the older one, as long as it can open its disk and nobody has said that all stay with the
-    /// newest.
+    /// Installs the newest or the older release. A downgrade needs a disk that the older one can read, and an
+    /// upgrade that is not final.
     fn install(&mut self, position: usize) {
         let goes_back = !self.is_upgraded && self.rng.chance(300);
         let kept = self.machine(position).disk.kept.as_ref();
@@ -73,14 +73,14 @@ impl World {
         }
     }
 
-    /// Whether every machine that runs has the newest release. From then on it stays so.
+    /// Whether all running machines have the newest release. Once true, downgrades stop.
     pub fn is_ready_to_finish_upgrade(&mut self) -> bool {
         let mut running = self.machines.iter().filter(|machine| machine.is_running());
         self.is_upgraded |= running.all(|machine| machine.me.program == Program::this());
         self.is_upgraded
     }
 
-    /// Stops a machine's node without a word.
+    /// Crashes a machine's node.
     pub fn stop(&mut self, position: usize, how: Stop) {
         let Self { machines, rng, .. } = self;
         let Some(machine) = machines.get_mut(position).filter(|machine| machine.is_running()) else { return };
@@ -108,7 +108,7 @@ impl World {
         }
     }
 
-    /// Empties the disk of a machine whose node does not run. It will start as if it had never been.
+    /// Erases a stopped machine's disk, so that it starts with a fresh store.
     pub fn wipe(&mut self, position: usize) {
         let answers = {
             let (state, me) = (self.in_force(), self.machine(position).me.node);
@@ -122,18 +122,18 @@ impl World {
         self.trace.line(self.now_us, Some(position), || "the disk is wiped".to_owned());
     }
 
-    /// Makes a copy of a machine's disk, as it is on the platter.
+    /// Backs up the synced contents of a machine's disk.
     pub fn back_up(&mut self, position: usize) {
         let machine = self.machine_mut(position);
         machine.copy = Some((machine.disk.copy(), machine.boot));
         self.trace.line(self.now_us, Some(position), || "the disk is copied".to_owned());
     }
 
-    /// Puts the copy of its disk into a machine whose node does not run, if there is one. It will start as if it had not been since.
+    /// Rolls a stopped machine back to its backup, if it has one.
     ///
-    /// Where the ring or addresses change, its files were copied one by one, which a store notices when it is opened. Elsewhere the whole disk is
-    /// brought back to an earlier state, and only others can tell: votes that were given since would be given anew, and two versions of
-    /// one number be decided, if nobody who knows is in reach (see `shared/docs/contributing.md`).
+    /// Runs that change the ring or addresses model a file-by-file copy, which the store detects on opening.
+    /// Other runs model a disk snapshot, which only peers can detect. If none of them is reachable, the node
+    /// could vote twice and fork a metadata version (see `shared/docs/contributing.md`).
     pub fn restore(&mut self, position: usize) {
         let Some((copy, boot)) = self.machine_mut(position).copy.take() else { return };
         let is_known = self.setup.spares > 0 || self.setup.learns_addresses;
@@ -146,7 +146,7 @@ impl World {
         self.trace.line(self.now_us, Some(position), || "the disk is restored from its copy".to_owned());
     }
 
-    /// A machine's disk is another now.
+    /// Updates the checks' state after a wipe or a restore.
     fn replaced(&mut self, position: usize, boot: Boot) {
         let machine = self.machine_mut(position);
         machine.boot = boot;
@@ -160,12 +160,12 @@ impl World {
         self.forget_versions_without_trace();
     }
 
-    /// Something that was shown may be gone.
+    /// Records that values which clients have read may have been lost.
     pub fn forgets(&mut self) {
         self.calm_since_us = self.now_us;
     }
 
-    /// A machine is lost for good, with its disk.
+    /// Stops a machine and makes it and its disk unavailable.
     pub fn destroy(&mut self, position: usize) {
         self.was_disturbed = true;
         self.stop(position, Stop::PowerLost);
@@ -176,25 +176,25 @@ impl World {
         self.trace.line(self.now_us, Some(position), || "is lost for good".to_owned());
     }
 
-    /// A machine that was lost for good is found again, and started.
+    /// Brings a destroyed machine back and starts it.
     pub fn find_again(&mut self, position: usize) {
         self.machine_mut(position).is_destroyed = false;
         self.sometimes.count("lost machine came back");
         self.start(position);
     }
 
-    /// Stops a machine's process for so many microseconds.
+    /// Pauses a machine's process.
     pub fn freeze(&mut self, position: usize, for_us: u64) {
         let now_us = self.now_us;
         let machine = self.machine_mut(position);
-        // What came meanwhile is held back until then: a second freeze does not thaw it earlier.
+        // Events are already deferred until the earlier deadline, so a second pause must not shorten it.
         machine.frozen_until_us = machine.frozen_until_us.max(now_us + for_us);
         self.late_until_us = self.late_until_us.max(now_us + for_us);
         self.sometimes.count("node frozen");
         self.trace.line(self.now_us, Some(position), || format!("frozen for {} ms", for_us / 1_000));
     }
 
-    /// Asks a node what it has counted so far, now and again for as long as it lives.
+    /// Requests a node's status, and schedules the next poll.
     pub(super) fn poll(&mut self, position: usize) {
         let life = self.machine(position).life;
         self.arrange(position, life, POLL_US, Local::Poll);
@@ -204,7 +204,7 @@ impl World {
         self.tell(position, Input::Look(POLL, Look::Status));
     }
 
-    /// Adds up what the nodes have counted in all their lives.
+    /// Adds the counters of all incarnations to the coverage.
     pub fn collect_counters(&mut self) {
         for counters in std::mem::take(&mut self.counters).values() {
             self.sometimes.add_counters(counters);

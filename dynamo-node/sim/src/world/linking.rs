@@ -8,7 +8,7 @@ use crate::event::Event;
 use crate::links::{Lives, Pair, Turn};
 
 impl World {
-    /// To be called whenever a link may have become possible or impossible.
+    /// Schedules connects and disconnects. Call it whenever reachability may have changed.
     pub fn look_at_links(&mut self) {
         for pair in Pair::all(self.machines.len()) {
             let possible = self.possible(pair);
@@ -48,7 +48,7 @@ impl World {
     }
 
     pub(super) fn tell_link(&mut self, pair: Pair, lives: Lives, input: impl Fn(NodeId) -> Input) {
-        // A machine that moved was known where the link led.
+        // A lost connection is reported even if the peer has changed its address since.
         let is_lost = self.links.standing(pair) != Some(lives);
         for (at, life, other) in [(pair.low, lives.0, pair.high), (pair.high, lives.1, pair.low)] {
             if self.machine(at).life == life && (self.knows_address(at, other) || is_lost) {

@@ -57,109 +57,98 @@ use crate::sometimes::Sometimes;
 use crate::trace::Trace;
 use crate::witness::Witness;
 
-/// The call by which the world itself looks at a node.
+/// The call id of the simulator's own status requests.
 const POLL: CallId = CallId(0);
 
-/// How often it does, in microseconds.
+/// The interval between those requests.
 pub(crate) const POLL_US: u64 = 400_000;
 
 /// How many times faster than a link a disk is.
 const DISK_TO_LINK: u64 = 10;
 
-/// What concerns whoever drives the world.
+/// The result of a step, for the driver.
 #[derive(Debug)]
 pub enum Happening {
-    /// A call was answered.
     Replied(CallId, Box<Reply>),
-    /// An alarm went off.
     Alarm(Alarm),
-    /// Something inside went on.
+    /// An internal event that needs no action.
     Inside,
 }
 
-/// A cluster and everything around it.
+/// A simulated cluster and its environment.
 #[derive(Debug)]
 pub struct World {
-    /// The world's time, in microseconds.
+    /// The simulated time.
     pub now_us: u64,
     /// How many events have happened.
     pub events: u64,
-    /// When a process last ended, a disk last lost anything, or a partition was last placed otherwise, in microseconds.
+    /// The time of the last crash, data loss or placement change.
     pub calm_since_us: u64,
-    /// Until when something arrives late that was said or held back so far, in microseconds: stragglers, and what waits for a frozen
-    /// node.
+    /// The time by which all delayed messages and all events for paused nodes will have been delivered.
     pub late_until_us: u64,
-    /// How many records were sent from node to node, and how many bytes of all messages.
+    /// The number of records sent between nodes.
     pub records_sent: u64,
-    /// The same in bytes, of all messages.
+    /// The total size of all peer messages.
     pub bytes_sent: u64,
-    /// Until when records are under way on each link, in microseconds, by sender and receiver.
+    /// When each link finishes sending its queued records, by sender and receiver.
     busy_until_us: BTreeMap<(usize, usize), u64>,
-    /// The same for all messages between two zones.
+    /// When each link between two zones finishes sending its queued messages.
     wan_busy_until_us: BTreeMap<(usize, usize), u64>,
     /// The latency of each open call from another zone, in microseconds.
     far_calls: BTreeMap<CallId, u64>,
-    /// All chance.
+    /// The source of all randomness.
     pub rng: Rng,
-    /// Every machine.
     pub machines: Vec<Machine>,
-    /// What becomes of messages.
     pub network: Network,
-    /// What it is made of.
     pub setup: Setup,
-    /// The declared state that the machines began with, or would be founded with.
+    /// The initial cluster metadata, or the template for bootstrap.
     pub declared: Declared,
-    /// What happened, how often.
     pub sometimes: Sometimes,
-    /// A run as lines.
     pub trace: Trace,
-    /// What the world learns behind the nodes' backs.
     pub witness: Witness,
-    /// The mistake that is made.
     pub mutant: Option<Mutant>,
-    /// What a node did that no node may do.
+    /// The first violation of `Check::Conduct`.
     pub misbehaviour: Option<String>,
-    /// A hint that was forgotten before its owner had it.
+    /// A hint that was deleted before its owner had it.
     pub hint_lost: Option<String>,
-    /// A node that called itself compared and was not.
+    /// A node that falsely claimed to have caught up.
     pub behind: Option<String>,
-    /// What a change of the ring broke, and which check says so.
+    /// Other violations that the driver has not collected yet.
     pub broken: Vec<(Check, String)>,
-    /// Which declared states came into force.
     pub register: Register,
-    /// Whether rows were ever made unreadable: what cannot be read cannot be compared.
+    /// Whether any row was ever corrupted. Anti-entropy cannot compare such rows.
     pub was_damaged: bool,
-    /// Whether any misfortune has begun.
+    /// Whether any fault has been injected.
     pub was_disturbed: bool,
-    /// Whether nobody goes back to an older release any more.
+    /// Whether downgrades have stopped.
     pub(crate) is_upgraded: bool,
-    /// What consensus on keys has decided.
+    /// The proposals and decisions of per-key consensus.
     ledger: BTreeMap<Row, ledger::Rounds>,
     /// The latest states of each row that has had a typed part.
     typed_states: BTreeMap<Row, VecDeque<Arc<Record>>>,
     pub(crate) exemptions: exemptions::Exemptions,
     expiries: expiry::Expiries,
-    /// Rows whose clocks were ever cut short: who has seen what of them cannot be told from clocks any more.
+    /// Rows whose clocks were ever truncated, and so do not fully reflect causality.
     pub cut_rows: BTreeSet<Row>,
-    /// Rows that ever forgot the id of a replaced request.
+    /// Rows that ever dropped a superseded request id.
     pub forgetful_rows: BTreeSet<Row>,
-    /// Hints that are being forgotten since the present owners have what they hold.
+    /// Pending hint deletions that are safe because the current owners have the data.
     rerouted: BTreeSet<(usize, Ticket)>,
     hold: Option<Hold>,
-    /// The messages that it holds back, with their senders and receivers.
+    /// The messages that `hold` has intercepted, with their senders and receivers.
     pub(crate) held: Vec<(usize, usize, Envelope)>,
     queue: Queue,
     links: Links,
     digest: Digest,
     calls: u64,
     counters: BTreeMap<(usize, u64), Counters>,
-    /// What each node said last of itself and of the others, by position.
+    /// Each node's latest status, by machine index.
     statuses: BTreeMap<usize, Box<NodeStatus>>,
     spare: Effects,
 }
 
 impl World {
-    /// A world in which nothing runs yet.
+    /// Creates the machines without starting them.
     pub fn new(seed: u64, setup: Setup, mutant: Option<Mutant>, trace: Trace) -> Self {
         let mut rng = Rng::new(seed);
         let cluster = ClusterId(rng.draw_u128());
@@ -237,7 +226,7 @@ impl World {
         }
     }
 
-    /// Lets the next thing happen; `None`: nothing is arranged.
+    /// Runs the next event. `None` if the queue is empty.
     pub fn step(&mut self) -> Option<Happening> {
         let (at_us, event) = self.queue.pop()?;
         self.now_us = self.now_us.max(at_us);
@@ -261,22 +250,22 @@ impl World {
         })
     }
 
-    /// One number for everything that has happened.
+    /// A hash of all events so far.
     pub fn hash(&self) -> u64 {
         self.digest.value()
     }
 
-    /// Takes something that a driver learnt into the hash.
+    /// Adds one of the driver's observations to the hash.
     pub fn absorb(&mut self, number: u64) {
         self.digest.absorb(number);
     }
 
-    /// Arranges to be called in so many microseconds.
+    /// Sets an alarm that fires after `in_us`.
     pub fn alarm(&mut self, in_us: u64, alarm: Alarm) {
         self.queue.push(self.now_us + in_us, Event::Alarm(alarm));
     }
 
-    /// Sends a client's, an onlooker's or an administrator's question to a machine. It may never be answered.
+    /// Sends a client, status or admin request to a machine. It may never get a reply.
     pub fn ask(&mut self, machine: usize, question: impl FnOnce(CallId) -> Input) -> CallId {
         self.ask_in(0, machine, question)
     }
@@ -294,17 +283,15 @@ impl World {
         CallId(self.calls)
     }
 
-    /// A machine.
     pub fn machine(&self, position: usize) -> &Machine {
         self.machines.get(position).expect("a position of a machine")
     }
 
-    /// A machine, to be changed.
     pub fn machine_mut(&mut self, position: usize) -> &mut Machine {
         self.machines.get_mut(position).expect("a position of a machine")
     }
 
-    /// Where the machine of a node is.
+    /// The index of a node's machine.
     pub fn position_of(&self, node: NodeId) -> Option<usize> {
         self.machines.iter().position(|machine| machine.me.node == node)
     }

@@ -12,7 +12,7 @@ use crate::mutant::{self, Mutant};
 use crate::network::{Fate, Hold};
 use crate::witness::Witness;
 
-/// How long a client's request is carried from node to node at most, in microseconds: its stream has a deadline.
+/// The maximum transit time of a forwarded request, whose stream has a deadline.
 const FORWARD_MAX_US: u64 = 300_000;
 
 /// How many records a message carries.
@@ -99,7 +99,8 @@ impl World {
         }
     }
 
-    /// When a message with so many records is through: each takes its time, one after the other. What has none passes beside them.
+    /// When a message has been transmitted. Records queue on the link, and messages without any bypass the
+    /// queue.
     fn leaves_at(&mut self, from: usize, to: usize, records: u64) -> u64 {
         if records == 0 {
             return self.now_us;
@@ -110,7 +111,7 @@ impl World {
         *busy_until_us
     }
 
-    /// The life at the other end of the link that stands from this life of the sender, if one does.
+    /// The incarnation of `to` that the current incarnation of `from` is connected to, if any.
     pub(super) fn receiving_life(&self, from: usize, to: usize) -> Option<u64> {
         let pair = Pair::of(from, to);
         let (low, high) = self.links.standing(pair)?;

@@ -1,7 +1,7 @@
-//! What a request's R or W amounts to while the replication factor changes.
+//! Normalises a request's R or W while the replication factor changes.
 //!
 //! A write and a later read can meet lists of different lengths, so their counts cannot be added up. In such
-//! runs the history has every count on the scale of N=3, R=2, W=2:
+//! runs the history normalises every count to N=3, R=2, W=2:
 //!
 //! | Count | The request waited for |
 //! |---|---|
@@ -39,18 +39,18 @@ pub(crate) fn quorum_of(state: &ClusterState, list: &[NodeId]) -> Quorum {
 }
 
 impl World {
-    /// The N, R and W on whose scale the history counts.
+    /// The N, R and W that counts are normalised to.
     pub(crate) fn scale(&self) -> Quorum {
         if self.setup.changes_replicas() { Quorum::DEFAULT } else { self.setup.quorum }
     }
 
-    /// The R or W that a client sends for a count on that scale.
+    /// The R or W that a client sends for a normalised count.
     pub(crate) fn explicit(&self, count: u8) -> u8 {
         self.scale().scale(count, self.in_force().quorum.n())
     }
 
-    /// The R or W of a client that needs at least so many on that scale. No explicit number is a majority of
-    /// every N, so it takes the default where N changes.
+    /// The R or W of a client that needs at least this normalised count. No explicit number is a majority of
+    /// every N, so it uses the default if N changes.
     pub(crate) fn at_least(&self, access: Access, count: u8) -> Option<u8> {
         (!self.setup.changes_replicas()).then(|| access.of(self.setup.quorum).max(count))
     }
@@ -102,7 +102,7 @@ impl World {
         placed.next.is_some_and(|next| next.len() != placed.current.len())
     }
 
-    /// Every replica list in force, old and new.
+    /// All current replica lists, including both lists of a moving partition.
     pub(crate) fn lists(&self) -> impl Iterator<Item = &[NodeId]> {
         let state = self.in_force();
         state.partitions.iter().flat_map(|partition| state.placed(partition).lists())

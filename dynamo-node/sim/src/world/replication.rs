@@ -8,7 +8,7 @@ use super::World;
 use crate::check::Check;
 
 impl World {
-    /// An operation has ended in this version. The one before it is still [`Self::in_force`].
+    /// Checks an operation that ended in `state`. [`Self::in_force`] still returns the previous version.
     pub(super) fn note_replicas(&mut self, state: &ClusterState, ended: &Operation) {
         if !self.setup.changes_replicas() {
             return;

@@ -130,7 +130,7 @@ impl World {
         }
     }
 
-    /// A record, or a part of its clock, has gone from a disk, and its memory with it.
+    /// Records the clock entries that a purge has removed from a disk.
     fn reaped(&mut self, row: Row, before: &Record, left: Option<&Record>) {
         if matches!(before.garbage(), Some(Garbage::Dead { from }) if from > Timestamp(0)) {
             self.sometimes.count("expired value reaped");
@@ -157,8 +157,8 @@ impl World {
         }
     }
 
-    /// A hint was forgotten here: its owner must hold what it held, safely; or W of the present owners, where it is none any
-    /// more, or where whoever kept it could not wait. Unless disks were replaced since.
+    /// Checks that the owner has synced a deleted hint, unless its disk was replaced. For a hint that was
+    /// rerouted, because the owner changed or the holder could not wait, W current owners suffice.
     pub(super) fn hint_forgotten(
         &mut self,
         at: usize,
@@ -179,8 +179,8 @@ impl World {
         self.hint_lost.get_or_insert(what);
     }
 
-    /// A hint is to be forgotten: whether the present owners, as its keeper knows them now, have what it holds, or others who keep it for
-    /// them.
+    /// Marks a hint's deletion as safe if enough of the current owners, in the holder's view, or their
+    /// fallbacks have its data.
     fn about_to_forget(&mut self, at: usize, ticket: Ticket, row: &Row, owner: NodeId, hash: RecordHash) {
         let machine = self.machine(at);
         let hint = machine.disk.live.hinted(owner, row).filter(|hint| hint.hash() == hash);
@@ -192,21 +192,21 @@ impl World {
             has.then_some(position)
         };
         let placed = state.placed(state.partitions.of(row.token()));
-        // An owner, or who stands in for one: each disk counts once.
+        // Each disk counts once, whether as an owner or as a fallback.
         let enough = |list: &[NodeId]| {
             let w = usize::from(quorum_of(state, list).w());
             let stand_in = list.iter().filter(|node| has(node).is_none());
             let keepers = stand_in.flat_map(|&owner| self.keepers_but(at, owner, row, &record));
             list.iter().filter_map(has).chain(keepers).collect::<BTreeSet<usize>>().len() >= w
         };
-        // What the old owners took before they heard of a move, the new ones fill themselves with after the fence.
+        // Writes that the old owners accepted before they learned of a move are transferred after the fence.
         let fills = placed.phase == Phase::Joint && enough(placed.current);
         if state.ring_version > 1 && (fills || placed.lists().all(enough)) {
             self.rerouted.insert((at, ticket));
         }
     }
 
-    /// The machines, but for one, that safely keep everything of a record for an owner.
+    /// The machines other than `at` with a synced hint for `owner` that covers the record.
     fn keepers_but(&self, at: usize, owner: NodeId, row: &Row, record: &Record) -> Vec<usize> {
         let keeps = |machine: &Machine| {
             let kept = machine.disk.durable.hinted(owner, row);
@@ -220,7 +220,7 @@ impl World {
         others.filter(|(_, machine)| keeps(machine)).map(|(position, _)| position).collect()
     }
 
-    /// Whether a machine's disk has everything of a record, safely, but for what was reaped since.
+    /// Whether a machine's synced row covers a record, ignoring purged writes.
     pub(super) fn holds_safely(&self, position: usize, row: &Row, record: &Record) -> bool {
         let Some(kept) = self.machine(position).disk.durable.objects.get(row) else { return false };
         let mut merged = Record::clone(kept);
@@ -256,7 +256,7 @@ impl World {
         }
     }
 
-    /// What only waited in the operating system's buffer is synced on a timer.
+    /// Runs the periodic sync of buffered writes.
     pub(super) fn begin_sync(&mut self, position: usize) {
         let machine = self.machine_mut(position);
         if let Some(reached) = machine.disk.flush() {

@@ -14,7 +14,7 @@ use crate::mutant::{self, Mutant};
 use crate::witness::Witness;
 use crate::words;
 
-/// A node that is told the time so often, without wanting it later, spins.
+/// A node is busy-looping if this many ticks in a row do not advance its deadline.
 const IDLE_TICKS_MAX: u32 = 2_000;
 
 impl World {
@@ -32,7 +32,7 @@ impl World {
         if let Some(what) = self.in_turn(position, what) {
             self.happen(position, what);
         }
-        // The first that waits is called, and each that has had its turn calls the next one.
+        // The first queued event schedules a `Next`, and each `Next` schedules the following one.
         let machine = self.machine(position);
         let calls = machine.waiting.len() == 1 || (is_called && !machine.waiting.is_empty());
         if calls {
@@ -41,7 +41,8 @@ impl World {
         }
     }
 
-    /// What is to happen now: what came, or the first that waits; `None`: the node is busy, and what came waits behind the others.
+    /// Returns the event to run now: this one, or the head of the queue for `Next`. If the node is busy,
+    /// queues it and returns `None`.
     fn in_turn(&mut self, position: usize, what: Local) -> Option<Local> {
         let now_us = self.now_us;
         let machine = self.machine_mut(position);
@@ -111,7 +112,7 @@ impl World {
         }
     }
 
-    /// Tells a node one thing that happened, and does what it asks for.
+    /// Passes one input to a node, and executes its effects.
     pub(super) fn tell(&mut self, position: usize, input: Input) {
         let now_us = self.now_us;
         Witness::told(&input, &mut self.sometimes);
@@ -132,7 +133,7 @@ impl World {
         self.arm(position);
     }
 
-    /// Arranges for a node to be told the time when it wants to be.
+    /// Schedules a tick for the node's next deadline.
     pub(super) fn arm(&mut self, position: usize) {
         let now_us = self.now_us;
         let machine = self.machine_mut(position);

@@ -19,18 +19,19 @@ use crate::machine::Machine;
 use crate::register::{Acknowledged, Version};
 
 impl World {
-    /// The newest declared state that is in force anywhere.
+    /// The newest cluster metadata that any node has adopted.
     pub fn in_force(&self) -> &ClusterState {
         self.register.newest.as_ref().map_or(&self.declared.state, |newest| &newest.state)
     }
 
-    /// Where the machines of all members are.
+    /// The machine indexes of all members.
     pub fn members(&self) -> Vec<usize> {
         let members = self.in_force().members.keys();
         members.filter_map(|&member| self.position_of(member)).collect()
     }
 
-    /// Whether N members stay without one of them, whatever is under way, or somebody waits to take its place.
+    /// Whether N members remain without this one however the running operation ends, or a spare can replace
+    /// it.
     pub fn is_dispensable(&self, position: usize) -> bool {
         let state = self.in_force();
         let target = state.transition.as_ref().map_or(&state.members, |transition| &transition.target);
@@ -43,7 +44,7 @@ impl World {
         stay >= usize::from(state.quorum.n()) || self.machines.iter().any(waits)
     }
 
-    /// A write was acknowledged as synced by so many owners, on the scale of the history.
+    /// Checks and records a synced write that this normalised number of owners has acknowledged.
     pub(crate) fn acknowledged(&mut self, row: Row, dots: Vec<Dot>, owners: u8) {
         if owners >= self.scale().w() {
             let write = Acknowledged { row, dots, at_us: self.now_us };
@@ -54,7 +55,7 @@ impl World {
         }
     }
 
-    /// X1: what has just been acknowledged is met by every R of those who answer reads by now, whichever phase it was
+    /// X1: describes a newly acknowledged write that a current read quorum could miss, whichever phase it was
     /// written in.
     fn is_out_of_sight(&self, write: &Acknowledged) -> Option<String> {
         if self.are_disks_beyond_judgement() {
@@ -73,7 +74,7 @@ impl World {
         })
     }
 
-    /// Whether R of these nodes could be asked and none has it.
+    /// Whether some R of these owners all lack the write.
     fn is_missed_by(&self, state: &ClusterState, owners: &[NodeId], write: &Acknowledged) -> bool {
         let has_it = |node: &&NodeId| self.position_of(**node).is_some_and(|at| self.has(at, write));
         owners.iter().filter(has_it).count() + usize::from(quorum_of(state, owners).r()) <= owners.len()
@@ -83,7 +84,7 @@ impl World {
         self.broken.push((check, what));
     }
 
-    /// A node has started.
+    /// Counts a start in the middle of a transfer.
     pub(super) fn starts(&mut self, position: usize) {
         let machine = self.machine(position);
         let Some(kept) = &machine.disk.kept else { return };
@@ -93,7 +94,7 @@ impl World {
         }
     }
 
-    /// A node sees another differently.
+    /// Records a change in one node's view of a peer's liveness.
     pub(super) fn observes(&mut self, position: usize, node: NodeId, liveness: Liveness) {
         let observer = self.machine(position).me.node;
         if liveness == Liveness::Down {
@@ -104,7 +105,7 @@ impl World {
         }
     }
 
-    /// Whether a node has brought another version into force.
+    /// Checks a node's metadata if it has adopted another version.
     pub(super) fn watch(&mut self, position: usize) {
         let Some(machine) = self.machines.get_mut(position) else { return };
         let node = machine.node.as_ref().filter(|node| !node.has_left());
@@ -130,7 +131,8 @@ impl World {
         }
     }
 
-    /// A version that no disk has any more, in force or as a vote, cannot be told from one that was never decided: its number is free.
+    /// Forgets the versions that no disk has adopted or accepted. They are indistinguishable from undecided
+    /// ones, so their numbers may be reused.
     pub(super) fn forget_versions_without_trace(&mut self) {
         let kept = self.machines.iter().filter_map(|machine| machine.disk.kept.as_ref());
         let known = kept.map(|kept| {
@@ -171,7 +173,7 @@ impl World {
         }
     }
 
-    /// X5: one operation follows another only when that is over.
+    /// X5: an operation starts only after the previous one has ended.
     fn is_alone(&mut self, state: &ClusterState) {
         let before = Edition { lineage: state.lineage, version: state.version.saturating_sub(1) };
         let before = self.register.versions.get(&before).and_then(|before| before.operation);
@@ -185,7 +187,7 @@ impl World {
         }
     }
 
-    /// M3.
+    /// M3: every replica list has N distinct members.
     fn has_whole_lists(&mut self, state: &ClusterState) {
         let enough = usize::from(state.quorum.n()).min(state.members.len());
         let factors = &self.setup.replication_factors;
@@ -211,7 +213,7 @@ impl World {
         }
     }
 
-    /// M5: nobody is a member again.
+    /// M5: no former member rejoins.
     fn keeps_out(&mut self, state: &ClusterState) {
         self.register.former.extend(state.left.keys());
         let again = state.members.keys().find(|node| self.register.former.contains(node));
@@ -221,8 +223,8 @@ impl World {
         }
     }
 
-    /// X1: whoever answers for a partition from this version on has everything that was acknowledged before it was on its
-    /// way there. What came since reached W of the new list by itself.
+    /// X1: at a handover, the new owners have all writes acknowledged before the joint phase. Later writes
+    /// reached W of the new list directly.
     fn hands_over(&mut self, state: &ClusterState) {
         let Some(transition) = &state.transition else { return };
         for (&partition, moving) in &transition.moves {
@@ -247,7 +249,7 @@ impl World {
         }
     }
 
-    /// X4: what an operation has moved lies on all its owners.
+    /// X4: when an operation ends, the moved partitions are complete on all their owners.
     fn ends(&mut self, state: &ClusterState, ended: &Operation) {
         if ended.state == OperationState::Cancelled {
             self.sometimes.count("change of the ring cancelled");
@@ -268,10 +270,10 @@ impl World {
         for (partition, before) in change.map(|change| change.before.clone()).unwrap_or_default() {
             let owners = state.ring.owners(partition);
             let gave_up = before.iter().filter(|node| !owners.contains(node));
-            // A copy that is lost is not compared with: whoever stays is no better off by the move.
+            // A lost old copy is never verified, so the move does not repair the owners that stay.
             let is_compared =
                 gave_up.clone().count() > 0 && gave_up.clone().all(|node| !self.was_lost(*node));
-            // Nor is one that was called down meanwhile waited for.
+            // The move also does not wait for an owner that was marked down during it.
             let was_there = |node: &NodeId| {
                 let called_down = self.register.called_down.get(node).copied().unwrap_or(0);
                 called_down < before_us && self.register.calls_down.iter().all(|(_, down)| down != node)
@@ -289,8 +291,9 @@ impl World {
         self.position_of(node).is_none_or(|at| self.machine(at).was_lost)
     }
 
-    /// Whether these nodes' disks have all that was acknowledged in a partition before a time. One that had no room may lack what a
-    /// former owner still keeps for it. Where disks lose anything, it is for the checks of clients to say what had to be kept.
+    /// Checks that these nodes have synced a partition's writes acknowledged before `before_us`. A node whose
+    /// disk was full may lack writes that a former owner still holds. Runs with data loss rely on the history
+    /// checks instead.
     fn have_everything(
         &mut self,
         state: &ClusterState,
@@ -327,7 +330,7 @@ impl World {
         }
     }
 
-    /// X1: whatever was acknowledged so far, in whichever phase, is met by every R of those who answer from now on.
+    /// X1: every read quorum of the new owners sees all acknowledged writes, from any phase.
     fn would_be_read(&mut self, state: &ClusterState, partition: PartitionId, next: &[NodeId]) {
         if self.are_disks_beyond_judgement() {
             return;
@@ -345,7 +348,7 @@ impl World {
         }
     }
 
-    /// Where disks lose anything, and clocks are cut short, it is for the checks of clients to say what had to be kept.
+    /// After data loss or clock truncation, only the history checks can tell which writes must survive.
     fn are_disks_beyond_judgement(&self) -> bool {
         let any_was_replaced = self.machines.iter().any(|machine| machine.was_wiped);
         any_was_replaced || self.was_damaged || !self.cut_rows.is_empty()
@@ -360,8 +363,8 @@ impl World {
         write.dots.iter().any(has)
     }
 
-    /// X3: what is about to be removed must lie on all owners who answer, as this node knows them. Whoever is only now to become one
-    /// fills itself from these.
+    /// X3: rows of an old copy must be on all serving owners, in this node's view, before they are deleted.
+    /// Future owners copy from those.
     pub(super) fn about_to_sweep(&mut self, position: usize, lane: usize) {
         let Some((partition, rows)) = self.machine(position).disk.about_to_sweep(lane) else { return };
         let node = self.machine(position).node.as_ref();
@@ -384,7 +387,7 @@ impl World {
         }
     }
 
-    /// M5: former members that run, with whatever they have on their disks, and serve.
+    /// M5: describes a former member that still acts as a member, if any.
     pub fn former_member_that_serves(&self) -> Option<String> {
         let serves = self.machines.iter().find(|machine| {
             let node = machine.node.as_ref();
@@ -394,7 +397,7 @@ impl World {
         serves.map(|machine| format!("{} is no member any more, and goes on as one", machine.me.name))
     }
 
-    /// M1: members that do not have the newest version.
+    /// M1: describes a member that lacks the newest metadata version, if any.
     pub fn member_that_is_behind(&self) -> Option<String> {
         let newest = self.in_force().edition();
         let behind = self

@@ -1,4 +1,4 @@
-//! Distance between zones: what it does to messages and clients, and what the nodes are told of it.
+//! Applies the latency between zones to messages and clients, and reports it to the nodes.
 
 use dynamo_core::ids::CallId;
 use dynamo_core::input::Input;

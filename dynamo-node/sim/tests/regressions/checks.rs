@@ -1,4 +1,4 @@
-//! Correct behaviour that the simulator once reported as a violation, and similar behaviour that is one.
+//! Correct behaviour that the checks must accept, and similar behaviour that they must reject.
 
 use dynamo_sim::check::catch_up::{Claim, Owners};
 use dynamo_sim::check::{Check, Circumstances, check};
@@ -15,7 +15,8 @@ const HOUR_MS: i64 = 3_600_000;
 /// The first key of a [`Workload`].
 const KEY: &str = "key-0";
 
-/// Judges node 1's claim with W=2, given the owners at its start, those in the ring and those that serve reads.
+/// Checks node 1's claim with W=2, given the owners at its start, those in the ring and those that serve
+/// reads.
 fn has_caught_up(lost_data: bool, sources: &[u64], lists: [&[u64]; 3]) -> bool {
     let ids = |numbers: &[u64]| numbers.iter().copied().map(NodeId).collect::<Vec<_>>();
     let lists = lists.map(ids);

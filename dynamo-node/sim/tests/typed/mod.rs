@@ -1,4 +1,5 @@
-//! Stories of counters, sets and maps (rule P18). Those of a known trap run again with its mutant, and must end badly.
+//! Scenarios for counters, sets and maps (rule P18). Those for a known pitfall run again with its mutant, and
+//! must fail.
 
 #![allow(clippy::unwrap_used, reason = "a panic in a test is a finding")]
 

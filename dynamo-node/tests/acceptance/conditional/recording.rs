@@ -19,7 +19,7 @@ const CLIENTS: usize = 3;
 /// The clients of a key start their requests at the same ticks, so that they race even under a light load.
 const TICK_US: u64 = 50_000;
 
-/// What every key needs in every phase.
+/// The writes that every key must apply in every phase.
 const WRITES_MIN: usize = 12;
 
 pub(crate) struct Recording {
@@ -34,7 +34,7 @@ impl Recording {
         Self::start_with(fixture, KEYS_PER_BUCKET, CLIENTS)
     }
 
-    /// The same with this many keys in each bucket, and clients for each key.
+    /// Starts with this many keys per bucket and clients per key.
     pub(crate) fn start_with(fixture: &Fixture, keys_per_bucket: u64, clients: usize) -> Self {
         let targets =
             (0..keys_per_bucket).flat_map(|n| [LINEARIZABLE, "default"].map(|bucket| Target::new(bucket, n)));

@@ -16,7 +16,7 @@ use crate::fixture::{Fixture, NODES};
 const COUNTERS: usize = 6;
 const CLIENTS: usize = 3;
 
-/// What every counter needs in every phase.
+/// The increments that every counter must acknowledge in every phase.
 const INCREMENTS_MIN: i64 = 15;
 
 struct Tally {

@@ -1,4 +1,4 @@
-//! Judges a successful listing as a quorum read of every key in its bucket.
+//! Checks a successful listing as a quorum read of every key in its bucket.
 
 use super::{Acknowledged, Judge};
 use crate::check::{Check, Violation};

@@ -1,6 +1,7 @@
-//! Checks concurrent requests element by element: what was added stays, and what was removed stays away.
+//! Checks concurrent requests element by element: additions survive, and removed elements do not reappear.
 //!
-//! Causality comes from what each request returned and from overlapping quorums, never from the cluster's clocks.
+//! Causality comes from what each request returned and from overlapping quorums, never from the cluster's
+//! clocks.
 
 use super::step::Step;
 use super::{Check, Deadline, Finding, Limits};

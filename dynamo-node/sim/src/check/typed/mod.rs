@@ -24,7 +24,7 @@ pub(crate) struct Limits {
     pub(crate) circumstances: Circumstances,
     /// When a disk first lost data. After that, the owner that two quorums share may have forgotten a write.
     pub(crate) data_lost_us: u64,
-    /// From when on consensus guarantees nothing.
+    /// When the guarantees of consensus ended.
     pub(crate) void_us: u64,
     /// When a clock first jumped.
     pub(crate) clock_jumped_us: u64,
@@ -49,7 +49,8 @@ impl Limits {
             && write.quorums.w.min(asked) >= least
     }
 
-    /// The same, or the read is the final one and more disks had the write than lost data.
+    /// Whether a read must see a write: their quorums overlap, or the read is final and more disks had the
+    /// write than lost data.
     fn is_owed(&self, write: &Entry, read: &Entry) -> bool {
         let Circumstances { wiped, disks_wiped, .. } = self.circumstances;
         let lost = if write.quorums.is_strict { wiped } else { disks_wiped };

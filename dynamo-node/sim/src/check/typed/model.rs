@@ -31,7 +31,7 @@ pub(super) struct Model {
 pub(super) struct Call<'a> {
     pub(super) entry: &'a Entry,
     pub(super) has_true_time: bool,
-    /// How far off they were then, at most.
+    /// The maximum clock error during the request.
     pub(super) skew_ms: u64,
     /// What the key must hold for a compare-and-swap to apply.
     pub(super) expected: Option<&'a [Sibling]>,

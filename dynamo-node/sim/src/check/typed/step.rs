@@ -14,13 +14,13 @@ pub(super) struct Step<'a> {
     pub(super) entry: &'a Entry,
     /// Its position in the history, which is also the name of its marker.
     pub(super) marker: usize,
-    /// What it found before it wrote.
+    /// The key's contents before the request wrote.
     pub(super) found: Option<Contents>,
-    /// The elements of that, or for a put those of the get whose context it has.
+    /// The elements of `found`, or for a put those of the get that supplied its context.
     pub(super) view: Option<View>,
     pub(super) added: Vec<usize>,
     pub(super) removed: Vec<usize>,
-    /// It pops a member, and nobody knows which.
+    /// Whether it may have popped an unknown member.
     pub(super) removes_any: bool,
     pub(super) resets: bool,
     pub(super) changes_ttl: bool,
